@@ -7,7 +7,7 @@
 //
 //   {.method = Method::kPost,
 //    .path = "/v1/force-leave",
-//    .needs = Needs::kGossip,                     // Respond 503 while the node starts, or 409 if gossip is off.
+//    .needs = Needs::kStartedNode,                // Respond 503 while the node starts.
 //    .check_body = check_as<ForceLeaveRequest>},  // Respond 400 if the body is invalid.
 //
 // If both checks pass, the request goes to the handler that was registered for the path (admin/api_dispatcher.h).
@@ -125,7 +125,7 @@ inline constexpr auto kCommonEndpoints = std::to_array<ApiEndpoint>({
      .check_body = check_as<DecodedKey>},
     {.method = Method::kPost,
      .path = "/v1/force-leave",
-     .needs = Needs::kGossip,
+     .needs = Needs::kStartedNode,
      .right = Right::kMember,
      .check_body = check_as<ForceLeaveRequest>},
     {.method = Method::kPost,

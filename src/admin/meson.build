@@ -11,6 +11,7 @@ admin_sources = files(
   'event_ring.cc',
   'exposition.cc',
   'findings.cc',
+  'haproxies.cc',
   'health.cc',
   'http_client.cc',
   'http_head.cc',

@@ -47,6 +47,7 @@ void visit(V& v, SidecarServers& x) {
   v("doubt", x.doubt);
   v("age_ms", x.age_ms);
   v("servers", x.servers);
+  v("is_absent", x.is_absent);
 }
 
 std::string to_json(const std::vector<SidecarServers>& sidecars) { return rows_json("sidecars", sidecars); }

@@ -81,6 +81,8 @@ struct SidecarServers {
   std::string doubt;         // If set, this explains why the list may differ from HAProxy's actual state.
   std::uint32_t age_ms = 0;  // This is an upper bound on the age of the list.
   std::vector<Server> servers;
+  // This is set only if it is true. The sidecar has then stopped or failed, and its HAProxy may still be serving.
+  std::optional<bool> is_absent{};
 };
 
 /// This gossip tag lists a task's backends, separated by spaces. It shows where a task that is still starting belongs.

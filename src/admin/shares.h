@@ -126,7 +126,7 @@ struct ShareAnswer {
   std::string rule;
   std::vector<SidecarShares> sidecars;  // The sidecars are sorted by name.
   std::vector<std::string> notes;       // A note may explain, for example, why sidecars could be missing.
-  // Gossip recently declared these sidecars failed. Their HAProxies may still be serving.
+  // These sidecars are absent, and their HAProxies may still be serving (admin/haproxies.h).
   std::vector<std::string> lost;
   /// `memory` records which versions of the service existed when the rule was set, to tell leftover versions from later
   /// releases (share/rule_memory.h). Older members omit it.

@@ -54,6 +54,7 @@ void visit(V& v, SidecarReport& x) {
   v("needs_route", x.needs_route);
   v("findings", x.findings);
   v("failed_sidecars", x.failed_sidecars);
+  v("is_absent", x.is_absent);
   v("lookup", x.lookup);
   v("maintenance", x.maintenance);
 }

@@ -61,6 +61,8 @@ struct SidecarReport {
   std::vector<FailedSidecar> failed_sidecars{};
   std::optional<RouteLookup> lookup{};
   std::optional<MaintenanceReport> maintenance{};
+  // The client sets this only if it is true. The sidecar has then stopped or failed, and its HAProxy may be serving.
+  std::optional<bool> is_absent{};
 };
 void classify_text(SidecarReport& report);
 

@@ -22,6 +22,7 @@ cli_sources = files(
   'rollout/rollout_notes.cc',
   'rollout/rollout_snapshot.cc',
   'rollout/rollout_text.cc',
+  'share/absent_sidecars.cc',
   'share/share_answer.cc',
   'share/share_change.cc',
   'share/share_report.cc',

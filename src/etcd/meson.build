@@ -5,6 +5,7 @@ etcd_sources = files(
   'fields.cc',
   'grpc_connection.cc',
   'grpc_status.cc',
+  'haproxy_lookup.cc',
   'key_table.cc',
   'lease_flags.cc',
   'lease_probe.cc',

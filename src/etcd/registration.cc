@@ -279,7 +279,8 @@ void Registration::Impl::on_alive(Instant now, Bytes message) {
   // whether the lease is alive.
   is_lapsed = now >= lease_end;
   // Renew after a third of the TTL, as etcd's own client does. Jitter of 10% either way spreads the tasks' calls.
-  keep_at = sent_at + ttl / 3 - ttl / 30 + rng.below(ttl / 15);
+  const Duration every = std::min(ttl / 3, options.renew_every);
+  keep_at = sent_at + every - every / 10 + rng.below(every / 5);
   // Read the key back periodically, and also when the watch has to be restarted after a lost connection. etcd may have
   // been restored from a backup in which the key was different.
   const bool is_new = watch == 0;

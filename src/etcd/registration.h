@@ -21,6 +21,8 @@ class Registration final : private CallHandler {
   struct Options {
     std::string key;  // This is the full key, including etcd.prefix.
     Duration ttl{};   // The TTL is rounded up to whole seconds. etcd may grant a longer TTL.
+    // The lease is renewed after a third of its TTL, or after this time if that is shorter.
+    Duration renew_every = 24h;
   };
   Registration(Options options, Calls& calls, Rng rng, Instant now);
   ~Registration();

@@ -5,6 +5,7 @@
 //   _shoal:/services/backend/:rule/web                    holds the rule, such as "version=v2 5% @1766868000000"
 //   _shoal:/services/backend/:remembered/web              holds the rule's version, a hash of its text, and its memory
 //   _shoal:/services/backend/:sidecar/proxy-1             exists while the sidecar proxy-1 is running
+//   _shoal:/services/backend/:haproxy/1544425895          holds "proxy-1" while that sidecar's HAProxy may be serving
 //   _shoal:/services/backend/:request/shares:web          asks all sidecars a question, under a short lease
 //   _shoal:/services/backend/:answer/shares:web/proxy-1   holds proxy-1's answer, under the request's lease
 //
@@ -32,6 +33,7 @@ class ShareKeys {
   [[nodiscard]] std::string memory(std::string_view backend = {}) const { return key("remembered/", backend); }
   [[nodiscard]] std::string request(std::string_view question = {}) const { return key("request/", question); }
   [[nodiscard]] std::string sidecar(std::string_view name = {}) const { return key("sidecar/", name); }
+  [[nodiscard]] std::string haproxy(std::string_view site = {}) const { return key("haproxy/", site); }
   [[nodiscard]] std::string answer(std::string_view question, std::string_view sidecar = {}) const {
     return key("answer/", question).append("/").append(sidecar);
   }

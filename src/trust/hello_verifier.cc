@@ -28,6 +28,11 @@ wire::Mac rule_mac(std::string_view root, const share::VersionedRule& rule) {
                    {as_bytes("rule"), rule.backend.bytes(), big_endian(rule.version), rule.text.bytes()});
 }
 
+std::string list_seal(std::string_view root, std::string_view list) {
+  const wire::Mac mac = wire::mac(as_bytes(root), {as_bytes("haproxies"), as_bytes(list)});
+  return std::to_string(ByteReader(mac).u64());
+}
+
 }  // namespace
 
 std::string greeting_text(Greeting greeting) { return {static_cast<char>(greeting)}; }
@@ -96,6 +101,16 @@ wire::Mac HelloVerifier::seal_of(const share::VersionedRule& rule) const { retur
 bool HelloVerifier::is_sealed(const share::VersionedRule& rule) const {
   return std::any_of(roots_.begin(), roots_.end(), [&](const std::string& root) {
     return wire::is_same_mac(rule_mac(root, rule), rule.seal.view());
+  });
+}
+
+std::string HelloVerifier::seal_of_list(std::string_view list) const { return list_seal(roots_.front(), list); }
+
+bool HelloVerifier::is_sealed_list(std::string_view list, std::string_view seal) const {
+  return std::any_of(roots_.begin(), roots_.end(), [&](const std::string& root) {
+    const std::string expected = list_seal(root, list);
+    return wire::is_same_mac(wire::mac(as_bytes(root), {as_bytes(expected)}),
+                             wire::mac(as_bytes(root), {as_bytes(seal)}));
   });
 }
 

@@ -57,6 +57,9 @@ class HelloVerifier {
   /// Tasks keep the rules for shares, and hand them to new proxies. A rule's seal shows that a proxy has accepted it.
   [[nodiscard]] wire::Mac seal_of(const share::VersionedRule& rule) const;
   [[nodiscard]] bool is_sealed(const share::VersionedRule& rule) const;
+  /// Tasks likewise keep the list of HAProxies that may be serving. Its seal is a word of decimal digits.
+  [[nodiscard]] std::string seal_of_list(std::string_view list) const;
+  [[nodiscard]] bool is_sealed_list(std::string_view list, std::string_view seal) const;
 
  private:
   RootSecrets roots_;

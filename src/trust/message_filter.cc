@@ -10,6 +10,7 @@
 #include "admin/sidecar_report.h"
 #include "admin/tokens.h"
 #include "announce/codec.h"
+#include "announce/haproxy_list.h"
 #include "announce/report_codec.h"
 #include "announce/route_codec.h"
 #include "announce/rule_codec.h"
@@ -140,6 +141,8 @@ Verdict MessageFilter::filter_for_proxy(Instant now, const Sender& sender, std::
   if (query == announce::kSharesQuery) return filter_shares(now, sender, payload);
   if (query == announce::kRulesQuery) return {sender.grant != nullptr && filter_rules(payload)};
   if (query == announce::kCallQuery) return {sender.grant != nullptr};
+  // The receiver believes only a list that a proxy has sealed.
+  if (query == announce::kHaproxiesQuery) return {sender.grant != nullptr};
   if (query == announce::kRoutesQuery && sender.grant == nullptr) {
     note({Refusal::Of::kProxy, std::string(sender.name), sender.address,
           "it acts as a proxy without this cluster's secret; give it the same trust.secret, or stop it", now});

@@ -48,6 +48,11 @@ Effect effect_of(const admin::ApiEndpoint& endpoint, std::string_view body, cons
     const auto request = request_in<admin::MaintenanceRequest>(body);
     return change_if(!request.wish.empty(), request.backend);
   }
+  // Without its HAProxy in the list, the deployment of any service could stop the tasks that this HAProxy still uses.
+  if (endpoint.path == "/v1/force-leave" && directory.has_haproxy != nullptr &&
+      directory.has_haproxy(request_in<admin::ForceLeaveRequest>(body).name)) {
+    return {};
+  }
   if (endpoint.path == "/v1/reports") {
     return effect_of_question(request_in<admin::ReportsRequest>(body).question, directory);
   }

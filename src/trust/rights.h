@@ -20,10 +20,12 @@ namespace shoal::trust {
 struct Directory {
   std::function<std::vector<std::string>(std::string_view name)> backends_of_task;
   std::function<std::vector<std::string>(std::string_view route)> backends_of_route;
+  /// Returns true if the member is a sidecar whose HAProxy may be serving. This function may be null.
+  std::function<bool(std::string_view name)> has_haproxy{};
 };
 
-/// Returns why the request is not allowed, or an empty string. The directory is used only if the token is that of an
-/// operator for certain backends.
+/// Returns why the request is not allowed, or an empty string. The directory's backends are used only if the token is
+/// that of an operator for certain backends.
 [[nodiscard]] std::string refusal_of_request(const Grant& grant, const admin::ApiEndpoint& endpoint,
                                              std::string_view body, const Directory& directory);
 /// Returns true if the request may change something in the cluster.

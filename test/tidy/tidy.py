@@ -45,7 +45,7 @@ LAYERS = {
 APP_LAYERS = {  # Each may also include base, config, reactor, route, share and app/common.
     "app/common": {"admin", "trust"},
     "app/gossip": {"gossip", "trust", "wire", "swim", "serf", "announce", "admin"},
-    "app/control": {"app/gossip", "trust", "wire", "serf", "rpc", "announce", "admin", "cli"},
+    "app/control": {"app/gossip", "gossip", "trust", "wire", "serf", "rpc", "announce", "admin", "cli"},
     "app/etcd": {"app/control", "etcd", "tls", "admin"},
     "app/worker": {"task", "admin", "status", "tls"},
     "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "gossip", "task", "announce", "etcd", "admin",

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "admin/output_lines.h"
+#include "app/cli/client/share_client.h"
 #include "app/cli/renew_targets.h"
 #include "base/safe_text.h"
 #include "cli/renew/renew_rotation.h"
@@ -67,6 +68,9 @@ class OneRenewal {
   void say_skipped() { say("skipped; " + task_.report.reason); }
 
   void renew() {
+    if (const std::string unreached = ShareClient(client_, {}).await_all_sidecars(); !unreached.empty()) {
+      return end(RenewResult::kRefused, "a renewal needs all sidecars (" + unreached + ")");
+    }
     cli::ClusterSnapshot before;
     if (auto cluster = client_.fresh_cluster(); cluster.ok()) before = std::move(cluster.value());
     if (!follow_task()) return;

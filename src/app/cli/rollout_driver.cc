@@ -42,8 +42,7 @@ Result<std::vector<cli::PendingSidecar>> await_fit_sidecars(Client& client, cons
       Result<admin::ShareAnswer> next = ShareClient(client, backend).fetch();
       if (!next.ok()) return next.error();
       answer = std::move(next.value());
-      const auto earlier_unfit = std::exchange(unfit, cli::unfit_sidecars(answer, backend));
-      cli::add_lost(unfit, earlier_unfit, answer);
+      unfit = cli::unfit_sidecars(answer, backend);
     }
     const auto is_final = [](const cli::PendingSidecar& sidecar) { return sidecar.is_final; };
     return unfit.empty() || std::any_of(unfit.begin(), unfit.end(), is_final);

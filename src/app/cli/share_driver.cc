@@ -12,15 +12,19 @@
 namespace shoal::app {
 namespace {
 
+// After setting a rule, the command waits this long for an absent sidecar, which may be restarting. The wait is short,
+// because after a rollback the operator must learn soon that some HAProxy still serves the bad version.
+constexpr Duration kAbsentSidecarWait = 3s;
+
 /// Polls until all sidecars have applied `rule`, another command replaces it, or the timeout expires. `answer` is the
 /// response to the request that set the rule.
 cli::Outcome await_rule(const cli::ShareOptions& command, bool json, Client& client, const std::string& rule,
-                        const admin::ShareAnswer& before, admin::ShareAnswer answer) {
+                        admin::ShareAnswer answer) {
   const std::string stays = rule.empty() ? "the rule stays cleared" : "the rule stays set";
   client.host.say_if_interrupted(stays);
   const std::uint64_t version = answer.version;
-  std::vector<cli::PendingSidecar> pending = cli::pending_sidecars(before, command.backend, version);
-  std::size_t lost = 0;
+  const Instant gives_up_at = client.host.now() + kAbsentSidecarWait;
+  std::vector<cli::PendingSidecar> pending;
   bool is_first = true;
   bool is_replaced = false;
   const Result<bool> polled = client.poll({command.timeout, 5ms, 500ms}, [&]() -> Result<bool> {
@@ -30,9 +34,10 @@ cli::Outcome await_rule(const cli::ShareOptions& command, bool json, Client& cli
       answer = std::move(next.value());
     }
     is_replaced = answer.version >= version && answer.rule != rule && !cli::has_shares_of(command, answer);
-    const auto earlier_pending = std::exchange(pending, cli::pending_sidecars(answer, command.backend, version));
-    lost = cli::add_lost(pending, earlier_pending, answer);
-    const auto is_final = [](const cli::PendingSidecar& sidecar) { return sidecar.is_final; };
+    pending = cli::pending_sidecars(answer, command.backend, version);
+    const auto is_final = [is_late = client.host.now() >= gives_up_at](const cli::PendingSidecar& sidecar) {
+      return sidecar.is_final || (sidecar.is_absent && is_late);
+    };
     return is_replaced || std::all_of(pending.begin(), pending.end(), is_final);
   });
   if (!polled.ok()) return cli::failed(polled.error().code, polled.error().message + "; " + stays);
@@ -50,7 +55,8 @@ cli::Outcome await_rule(const cli::ShareOptions& command, bool json, Client& cli
   out.exit_code = 1;
   cli::add_error_list(out,
                       stays + ", but " + std::to_string(pending.size()) + " of " +
-                          std::to_string(answer.sidecars.size() + lost) + " sidecars have not applied that:",
+                          std::to_string(answer.sidecars.size() + answer.lost.size()) +
+                          " sidecars have not applied that:",
                       to_texts(pending));
   return out;
 }
@@ -88,7 +94,7 @@ cli::Outcome run_share(const cli::ShareOptions& command, bool json, Client& clie
   if (!rule.ok()) return cli::failed(rule.error());
   Result<admin::ShareAnswer> set = shares.set(rule.value(), before.version);
   if (!set.ok()) return cli::failed(set.error());
-  return await_rule(command, json, client, rule.value(), before, std::move(set.value()));
+  return await_rule(command, json, client, rule.value(), std::move(set.value()));
 }
 
 }  // namespace shoal::app

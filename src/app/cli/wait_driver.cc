@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "admin/haproxies.h"
 #include "app/cli/client/share_client.h"
 #include "app/common/process.h"
 #include "cli/control_text.h"
@@ -53,8 +54,8 @@ class GoalWait {
   [[nodiscard]] const cli::WaitVerdict& verdict() const { return verdict_; }
   [[nodiscard]] bool has_given_up() const { return has_given_up_; }
   [[nodiscard]] bool has_seen_tags() const { return has_seen_tags_; }
-  /// Returns the sidecars that gossip has declared failed. Their HAProxies may still be sending requests.
-  [[nodiscard]] const std::vector<std::string>& failed_sidecars() const { return failed_sidecars_; }
+  /// Returns the absent sidecars that the verdict does not name. Their HAProxies may still be sending requests.
+  [[nodiscard]] const std::vector<std::string>& unchecked_sidecars() const { return unchecked_sidecars_; }
 
  private:
   int poll_once() {
@@ -87,7 +88,20 @@ class GoalWait {
       cluster.absent_backends = absent_backends_;
       verdict_ = cli::judge_wait(goal_, cluster);
     }
+    require_absent_sidecars(cluster);
     return verdict_.holds ? 0 : cli::kExitFailed;
+  }
+
+  /// The goal is about every HAProxy, so it is not reached while one may be serving without its sidecar.
+  void require_absent_sidecars(const cli::ClusterSnapshot& cluster) {
+    if (verdict_.holds && !cluster.absent_sidecars.empty()) {
+      verdict_.holds = false;
+      verdict_.summary = "a HAProxy cannot be checked, because its sidecar is absent";
+    }
+    for (const std::string& name : cluster.absent_sidecars) {
+      verdict_.missing.push_back("sidecar " + plain_text(name) + ": " + admin::absence_text(name));
+    }
+    unchecked_sidecars_.clear();
   }
 
   /// Handles a backend that no sidecar has. With --serving we keep waiting, because a proxy creates a backend when its
@@ -125,7 +139,8 @@ class GoalWait {
   /// member list.
   void check_sidecars(cli::ClusterSnapshot& cluster) {
     const Instant now = client_.host.now();
-    failed_sidecars_.clear();
+    unchecked_sidecars_ = cluster.absent_sidecars;
+    for (const std::string& name : cluster.absent_sidecars) seen_at_.erase(name);
     for (admin::SidecarServers& sidecar : cluster.sidecars) {
       seen_at_[sidecar.name] = now;
       // A cached list may predate the change that we are waiting for.
@@ -134,7 +149,6 @@ class GoalWait {
     }
     for (const admin::Member& member : cluster.members) {
       if (member.status == admin::MemberState::kAlive || member.role() != MemberRole::kSidecar) continue;
-      if (member.status == admin::MemberState::kFailed) failed_sidecars_.push_back(member.name);
       seen_at_.erase(member.name);
     }
     for (const auto& [name, at] : seen_at_) {
@@ -181,7 +195,7 @@ class GoalWait {
   std::map<std::string, Instant> seen_at_;   // This records when each sidecar was last seen.
   std::map<std::string, Instant> asked_at_;  // This records when each backend was last queried.
   std::set<std::string> absent_backends_;
-  std::vector<std::string> failed_sidecars_;
+  std::vector<std::string> unchecked_sidecars_;
   cli::WaitVerdict verdict_;
 };
 
@@ -201,8 +215,8 @@ void wait_for_goal(Client& client, Duration timeout, const cli::WaitGoal& goal, 
   json.begin_array();
   for (const std::string& line : verdict.missing) json.text(line);
   json.end_array();
-  for (const std::string& name : wait.failed_sidecars()) {
-    out.errors.push_back("warning: the sidecar " + plain_text(name) + " has failed, so its HAProxy was not checked");
+  for (const std::string& name : wait.unchecked_sidecars()) {
+    out.errors.push_back("warning: the sidecar " + plain_text(name) + " is absent, so its HAProxy was not checked");
   }
   for (const std::string& backend : verdict.in_maintenance) {
     if (goal.kind == cli::WaitGoal::Kind::kServing) out.errors.push_back("note: " + cli::maintenance_note(backend));

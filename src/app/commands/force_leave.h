@@ -1,4 +1,5 @@
-// `shoal force-leave` changes a member's status from "failed" to "left".
+// `shoal force-leave` changes a member's status from "failed" to "left", and gives up on the HAProxy of an
+// absent sidecar.
 #pragma once
 
 #include <array>
@@ -14,7 +15,8 @@ namespace shoal::app::force_leave_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal force-leave NAME [--prune]\n\n"
-    "Marks the failed member NAME as left. A member that is alive stays.\n\n"
+    "Marks the failed member NAME as left. A member that is alive stays.\n"
+    "If NAME is an absent sidecar or proxy, commands stop waiting for its HAProxy.\n\n"
     "Examples:\n"
     "  shoal force-leave web-1\n\n"
     "Flags:\n"
@@ -37,6 +39,7 @@ inline cli::Outcome ask(const Options& options, Client& client) {
 inline constexpr cli::Command kCommand{
     .name = "force-leave",
     .scope = cli::Scope::kCluster,
+    .reach = cli::Reach::kSidecars,
     .overview = "  shoal force-leave NAME                Mark a failed member as left.\n",
     .help = kHelp,
     .completion = {.summary = "mark a failed member as left",

@@ -9,4 +9,7 @@ inline constexpr int kReplyReload = 50;  // The parent should reload HAProxy.
 // The parent should not reload HAProxy, because the template was rejected or the sidecar does the reload itself.
 inline constexpr int kReplyNoReload = 51;
 
+// The parent sends this signal to the sidecar in place of SIGQUIT if it is stopping HAProxy too.
+inline constexpr int kQuitWithHaproxy = 52;
+
 }  // namespace shoal::app

@@ -21,11 +21,15 @@ namespace {
 constexpr std::size_t kEventBytesOfTask = 64 * 1024;
 constexpr std::size_t kEventBytesOfSidecar = 1024 * 1024;
 
-std::vector<admin::FailedSidecar> failed_sidecars(const serf::Members& members, Instant now) {
+/// Leaves out a sidecar that has failed recently, but whose HAProxy another sidecar has taken over.
+std::vector<admin::FailedSidecar> failed_sidecars(const serf::Members& members, HaproxyDirectory& haproxies,
+                                                  Instant now) {
   std::vector<admin::FailedSidecar> out;
   for (const Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
     if (member.status != serf::Status::kFailed || member.role() != MemberRole::kSidecar) continue;
+    const bool is_recent = now - member.gone_since < announce::HaproxyList::kListedFor;
+    if (is_recent && !haproxies.is_listed(member.name.view())) continue;
     out.push_back({std::string(member.name.view()), to_ms(now - member.gone_since)});
   }
   return out;
@@ -44,11 +48,12 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       view_(view),
       api_([this](admin::Needs needs) { return check_needs(needs); }),
       server_(loop, log, api_),
-      status_(loop, config, gossip, view, api_),
+      haproxies_(loop, gossip, config.role == config::Role::kSidecar),
+      status_(loop, config, gossip, view, haproxies_, api_),
       queries_(loop, gossip),
       servers_responder_(loop, gossip, view),
       report_responder_(loop, log, [this] { find_trouble_for_report(); }),
-      shares_(loop, config, log, gossip, view, api_),
+      shares_(loop, config, log, gossip, view, haproxies_, api_),
       servers_api_(loop, config, gossip, queries_, status_, servers_responder_, shares_, api_),
       steer_api_(loop, config, gossip, queries_, view, servers_api_, std::move(steer_self), api_),
       renew_api_(config, gossip, queries_, api_),
@@ -56,7 +61,7 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       stalls_(loop, log) {
   using admin::ApiReply;
   using admin::ApiRequest;
-  handle_membership(api_, gossip);
+  handle_membership(api_, gossip, haproxies_);
   api_.handle("/", [](const ApiRequest&, ApiReply reply) { reply.send(200, admin::page(), admin::Content::kPage); });
   api_.handle("/metrics", [this](const ApiRequest&, ApiReply reply) { answer_metrics(reply); });
   api_.handle("/v1/events",
@@ -82,7 +87,8 @@ void GossipControl::limit_to_own_token() {
     const std::optional<std::string> task = trust::task_named_in(endpoint, request.body);
     if (endpoint.right == admin::Right::kOwnHost || task == "" || task == gossip_.name()) return false;
     const trust::Grant& own = gossip_.trust()->guard().options().credential.grant;
-    const std::string refusal = trust::refusal_of_request(own, endpoint, request.body, {});
+    const trust::Directory directory{{}, {}, [this](std::string_view name) { return haproxies_.is_listed(name); }};
+    const std::string refusal = trust::refusal_of_request(own, endpoint, request.body, directory);
     if (!refusal.empty()) reply.fail(403, refusal);
     return !refusal.empty();
   });
@@ -100,7 +106,8 @@ void GossipControl::serve_commands_with_tokens() {
   };
   calls_ = std::make_unique<CallServer>(
       loop_, log_, gossip_, api_,
-      trust::Directory{[this](std::string_view name) { return backends_of_task(name); }, backends_of_route});
+      trust::Directory{[this](std::string_view name) { return backends_of_task(name); }, backends_of_route,
+                       [this](std::string_view name) { return haproxies_.is_listed(name); }});
   api_.handle("/v1/reports", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
     answer_reports(request.body_as<admin::ReportsRequest>().question, reply);
   });
@@ -134,7 +141,7 @@ void GossipControl::answer_reports(const std::string& question, admin::ApiReply 
   status_.find_trouble([this, ask_all](std::vector<admin::Finding> found) {
     admin::SidecarReport own;
     own.findings = std::move(found);
-    own.failed_sidecars = failed_sidecars(gossip_.members(), loop_.now());
+    own.failed_sidecars = failed_sidecars(gossip_.members(), haproxies_, loop_.now());
     admin::redact_for_cluster(own.findings);
     ask_all(std::move(own));
   });
@@ -161,7 +168,7 @@ void GossipControl::tell_report(std::uint64_t ref, const serf::QueryEvent& query
 
 void GossipControl::find_trouble_for_report() {
   status_.find_trouble([this](std::vector<admin::Finding> found) {
-    report_responder_.on_findings(std::move(found), failed_sidecars(gossip_.members(), loop_.now()));
+    report_responder_.on_findings(std::move(found), failed_sidecars(gossip_.members(), haproxies_, loop_.now()));
   });
 }
 
@@ -169,6 +176,10 @@ bool GossipControl::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   if (renew_api_.on_query(ref, query)) return true;
   if (calls_ != nullptr && query.name == announce::kCallQuery) {
     calls_->on_query(ref, query);
+    return true;
+  }
+  if (query.name == announce::kHaproxiesQuery) {
+    if (shares_.is_allowed(query)) haproxies_.on_query(ref, query.payload.view());
     return true;
   }
   if (query.name == announce::kSharesQuery) {

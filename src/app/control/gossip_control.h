@@ -8,6 +8,7 @@
 #include "admin/event_ring.h"
 #include "app/control/call_server.h"
 #include "app/control/control_server.h"
+#include "app/control/haproxy_directory.h"
 #include "app/control/maintenance_api.h"
 #include "app/control/query_client.h"
 #include "app/control/renew_api.h"
@@ -39,11 +40,17 @@ class GossipControl {
   void close() { server_.close(); }
   /// As GossipHandler::on_response; false when the answer is not to a question of this class.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
-    return queries_.on_response(token, from, payload) || shares_.on_response(token, from, payload) ||
-           maintenance_api_.on_response(token, from, payload);
+    return queries_.on_response(token, from, payload) || haproxies_.on_response(token, from, payload) ||
+           shares_.on_response(token, from, payload) || maintenance_api_.on_response(token, from, payload);
+  }
+  /// As GossipHandler::on_member.
+  void on_member(const serf::MemberEvent& event, const serf::Member* member) {
+    haproxies_.on_member(event, member);
+    shares_.on_member(event.name, member);
   }
   /// As GossipHandler::on_query; false when the query is the role's own.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
+  [[nodiscard]] HaproxyDirectory& haproxies() { return haproxies_; }
   [[nodiscard]] ShareService& shares() { return shares_; }
   [[nodiscard]] ServersResponder& servers_responder() { return servers_responder_; }
   [[nodiscard]] ReportResponder& report_responder() { return report_responder_; }
@@ -70,6 +77,7 @@ class GossipControl {
   RoleView& view_;
   admin::ApiDispatcher api_;
   ControlServer server_;
+  HaproxyDirectory haproxies_;
   StatusDesk status_;
   QueryClient queries_;
   ServersResponder servers_responder_;

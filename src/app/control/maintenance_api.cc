@@ -4,7 +4,7 @@ namespace shoal::app {
 
 MaintenanceApi::MaintenanceApi(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& responder,
                                const ShareService& shares, admin::ApiDispatcher& api)
-    : loop_(loop), gossip_(gossip), responder_(responder) {
+    : loop_(loop), gossip_(gossip), responder_(responder), haproxies_(shares.haproxies()) {
   api.handle("/v1/maintenance", [this, &shares](const admin::ApiRequest& request, admin::ApiReply reply) {
     if (survey().is_busy()) return reply.fail(503, "another command is waiting for the sidecars; try again");
     survey().begin(question_of(request.body_as<admin::MaintenanceRequest>()), shares.store(),
@@ -13,7 +13,7 @@ MaintenanceApi::MaintenanceApi(reactor::Loop& loop, GossipDriver& gossip, Report
 }
 
 ReportSurvey& MaintenanceApi::survey() {
-  if (survey_ == nullptr) survey_ = std::make_unique<ReportSurvey>(loop_, gossip_, responder_);
+  if (survey_ == nullptr) survey_ = std::make_unique<ReportSurvey>(loop_, gossip_, responder_, haproxies_);
   return *survey_;
 }
 

@@ -29,6 +29,7 @@ class MaintenanceApi {
   reactor::Loop& loop_;
   GossipDriver& gossip_;
   ReportResponder& responder_;
+  HaproxyDirectory& haproxies_;
   std::unique_ptr<ReportSurvey> survey_;  // Most members never need a survey, so it is created on first use.
 };
 

@@ -78,14 +78,21 @@ admin::ApiDispatcher::Handler key_change_handler(GossipDriver& gossip, serf::Key
   };
 }
 
-void force_member_to_leave(GossipDriver& gossip, const admin::ForceLeaveRequest& request, ApiReply reply) {
-  if (gossip.node().members().get(request.name) == nullptr) {
-    return reply.fail(404, cli::unknown_name_error(request.name, member_names(gossip.node().members())));
-  }
-  if (!gossip.force_leave(request.name, request.prune)) {
+/// The name may also be that of an absent sidecar that is no member here, because it went before this node joined, or
+/// because only etcd knows it.
+void force_member_to_leave(GossipDriver& gossip, HaproxyDirectory& haproxies, const admin::ForceLeaveRequest& request,
+                           ApiReply reply) {
+  const bool is_member = gossip.is_on() && gossip.node().members().get(request.name) != nullptr;
+  if (request.name == gossip.name() || (is_member && !gossip.force_leave(request.name, request.prune))) {
     return reply.fail(409, "a node cannot force itself to leave; stop it with SIGTERM instead");
   }
-  reply.done();
+  haproxies.dismiss(request.name, [&gossip, is_member, name = request.name, reply](bool was_known,
+                                                                                   const std::string& error) {
+    if (!error.empty()) return reply.fail(503, error);
+    if (is_member || was_known) return reply.done();
+    if (gossip.is_on()) return reply.fail(404, cli::unknown_name_error(name, member_names(gossip.node().members())));
+    reply.fail(409, "no sidecar in etcd has this name; " + std::string(GossipDriver::kOffText) + " for other members");
+  });
 }
 
 void send_user_event(GossipDriver& gossip, const admin::EventRequest& event, ApiReply reply) {
@@ -97,7 +104,7 @@ void send_user_event(GossipDriver& gossip, const admin::EventRequest& event, Api
 
 }  // namespace
 
-void handle_membership(admin::ApiDispatcher& api, GossipDriver& gossip) {
+void handle_membership(admin::ApiDispatcher& api, GossipDriver& gossip, HaproxyDirectory& haproxies) {
   api.handle("/v1/members",
              [&gossip](const ApiRequest&, ApiReply reply) { reply.json(to_json(list_members(gossip))); });
   api.handle("/v1/keys", [&gossip](const ApiRequest&, ApiReply reply) {
@@ -106,8 +113,8 @@ void handle_membership(admin::ApiDispatcher& api, GossipDriver& gossip) {
   api.handle("/v1/keys/install", key_change_handler(gossip, serf::KeyOperation::kInstall));
   api.handle("/v1/keys/use", key_change_handler(gossip, serf::KeyOperation::kUse));
   api.handle("/v1/keys/remove", key_change_handler(gossip, serf::KeyOperation::kRemove));
-  api.handle("/v1/force-leave", [&gossip](const ApiRequest& request, ApiReply reply) {
-    force_member_to_leave(gossip, request.body_as<admin::ForceLeaveRequest>(), reply);
+  api.handle("/v1/force-leave", [&gossip, &haproxies](const ApiRequest& request, ApiReply reply) {
+    force_member_to_leave(gossip, haproxies, request.body_as<admin::ForceLeaveRequest>(), reply);
   });
   api.handle("/v1/event", [&gossip](const ApiRequest& request, ApiReply reply) {
     send_user_event(gossip, request.body_as<admin::EventRequest>(), reply);

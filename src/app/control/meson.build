@@ -1,6 +1,6 @@
 # Builds the servers for the control socket, HTTP and serf's RPC port.
 app_control_sources = files('control_server.cc', 'control_socket.cc', 'gossip_control.cc', 'http_server.cc',
-  'maintenance_api.cc', 'metrics.cc', 'operator_join.cc', 'notice_sender.cc',
+  'haproxy_directory.cc', 'maintenance_api.cc', 'metrics.cc', 'operator_join.cc', 'notice_sender.cc',
   'query_client.cc', 'rpc_commands.cc', 'rpc_server.cc', 'server_queries.cc',
   'report_survey.cc', 'report_responder.cc', 'rule_exchanges.cc', 'share_service.cc', 'share_queries.cc', 'stall_report.cc',
   'membership_api.cc', 'renew_api.cc', 'servers_api.cc', 'status_desk.cc', 'steer_api.cc',

@@ -33,8 +33,12 @@ admin::SidecarReport silence(std::string error) { return {{}, std::move(error), 
 
 }  // namespace
 
-ReportSurvey::ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own)
-    : loop_(loop), gossip_(gossip), own_(own), queries_(loop, gossip, kReportQueriesMax, kReportsLane) {}
+ReportSurvey::ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own, HaproxyDirectory& haproxies)
+    : loop_(loop),
+      gossip_(gossip),
+      own_(own),
+      haproxies_(haproxies),
+      queries_(loop, gossip, kReportQueriesMax, kReportsLane) {}
 
 void ReportSurvey::begin(std::string_view question, RuleStore* store, Done done,
                          std::optional<admin::SidecarReport> own) {
@@ -45,8 +49,12 @@ void ReportSurvey::begin(std::string_view question, RuleStore* store, Done done,
   etcd_rounds_ = 0;
   list_members();
   if (own) fetches_[std::string(gossip_.name())].result = std::move(own);
+  listed_.reset();
   ask_by_gossip();
-  finish_if_done();
+  haproxies_.list([this](const admin::Haproxies& haproxies) {
+    listed_ = haproxies;
+    finish_if_done();
+  });
 }
 
 void ReportSurvey::list_members() {
@@ -154,6 +162,20 @@ void ReportSurvey::finish_if_done() {
   if (pending_queries_ > 0 || awaits_etcd_) return;
   // Query etcd after gossip has finished, so that it is also a fallback for the sidecars that gossip failed to reach.
   if (store_ != nullptr && etcd_rounds_ == 0) return ask_through_etcd(0);
+  if (!listed_) return;
+  for (const admin::ListedHaproxy& haproxy : listed_->listed) {
+    const bool was_unknown = !fetches_.contains(haproxy.sidecar);
+    std::optional<admin::SidecarReport>& result = fetches_[haproxy.sidecar].result;
+    if (!was_unknown && !(result && result->error_kind == ErrorKind::kMemberFailed)) continue;
+    result = silence(admin::absence_text(haproxy.sidecar));
+    result->is_absent = true;
+  }
+  // A sidecar that has failed a moment ago and is not listed has been replaced.
+  std::erase_if(fetches_, [this](const auto& each) {
+    const serf::Member* const member = gossip_.members().get(each.first);
+    return each.second.result && each.second.result->error_kind == ErrorKind::kMemberFailed && member != nullptr &&
+           loop_.now() - member->gone_since < announce::HaproxyList::kListedFor;
+  });
   admin::ClusterReport report;
   report.etcd_error = std::exchange(etcd_error_, {});
   for (auto& [name, fetch] : std::exchange(fetches_, {})) {

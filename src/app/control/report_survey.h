@@ -26,10 +26,10 @@ class ReportSurvey {
   using Done = std::function<void(const admin::ClusterReport&)>;
 
   /// `own` answers for this node if it is a sidecar. All arguments must outlive this object.
-  ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own);
+  ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own, HaproxyDirectory& haproxies);
 
   [[nodiscard]] bool is_busy() const { return done_ != nullptr; }
-  /// Calls `done` once, with an entry for every sidecar, including sidecars that time out or whose version is too old.
+  /// Calls `done` once, with an entry for every sidecar, including those that are absent, silent or too old.
   /// `store` is null if etcd is not configured.
   /// If this node is a sidecar and the question is kAskFindings, the caller must pass this node's report as `own`.
   /// REQUIRES: !is_busy().
@@ -57,6 +57,8 @@ class ReportSurvey {
   reactor::Loop& loop_;
   GossipDriver& gossip_;
   ReportResponder& own_;
+  HaproxyDirectory& haproxies_;
+  std::optional<admin::Haproxies> listed_;  // This is empty until the directory has answered.
   QueryClient queries_;
   RuleStore* store_ = nullptr;
   announce::ReportRequest request_;

@@ -84,18 +84,23 @@ struct ServersApi::SurveyRound {
   int pending = 0;
   ServersSurvey::Lists lists;
   Instant aged_at{};  // Each list's `age_ms` was last updated at this time.
+  admin::Haproxies haproxies{};
 };
 
 void ServersApi::survey(admin::ApiReply reply) {
   const bool is_sidecar = config_.role == config::Role::kSidecar;
   RuleStore* const store = shares_.store();
   const auto round = std::make_shared<SurveyRound>(SurveyRound{reply});
-  round->pending = 1 + (store != nullptr ? 1 : 0) + (is_sidecar ? 1 : 0);
+  round->pending = 2 + (store != nullptr ? 1 : 0) + (is_sidecar ? 1 : 0);
   const auto add = [this, round, is_sidecar](const ServersSurvey::Lists& lists) {
     add_to_survey(*round, lists);
     if (!is_sidecar || round->pending != 1) return;
     responder_.renew([this, round] { add_to_survey(*round, {responder_.own_list()}); });
   };
+  shares_.haproxies().list([round, add](const admin::Haproxies& haproxies) {
+    round->haproxies = haproxies;
+    add({});
+  });
   const std::vector<const serf::Member*> members = sidecars_to_ask();
   if (store != nullptr) {
     std::vector<std::string> skipped;
@@ -115,11 +120,11 @@ void ServersApi::add_to_survey(SurveyRound& round, const ServersSurvey::Lists& l
   const Duration passed = loop_.now() - std::exchange(round.aged_at, loop_.now());
   for (admin::SidecarServers& list : round.lists) list.age_ms += static_cast<std::uint32_t>(to_ms(passed));
   round.lists.insert(round.lists.end(), lists.begin(), lists.end());
-  if (--round.pending == 0) answer_survey(round.reply, std::move(round.lists));
+  if (--round.pending == 0) answer_survey(round.reply, std::move(round.lists), round.haproxies);
 }
 
-/// Sends the response, after adding an error entry for each live sidecar that is missing from `lists`.
-void ServersApi::answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists) {
+/// Sends the response, after adding an error entry for each live or absent sidecar that is missing from `lists`.
+void ServersApi::answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists, const admin::Haproxies& haproxies) {
   const serf::Members& members = gossip_.members();
   for (const Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
@@ -131,6 +136,13 @@ void ServersApi::answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists
     list.name = member.name.view();
     list.error = is_old ? "it is too old to list its servers"
                         : "not queried: it has just joined, or there are more than 32 sidecars";
+  }
+  for (const std::string& name : haproxies.missing_from(lists)) {
+    lists.push_back({name, admin::absence_text(name), {}, 0, {}, true});
+  }
+  const auto is_etcds = [](const admin::SidecarServers& list) { return list.name == "*"; };
+  if (!haproxies.error.empty() && std::none_of(lists.begin(), lists.end(), is_etcds)) {
+    lists.push_back({"*", haproxies.error, {}, 0, {}});
   }
   reply.json(admin::to_json(lists));
 }

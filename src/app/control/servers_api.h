@@ -31,7 +31,7 @@ class ServersApi {
   void ask_one_sidecar(admin::ApiReply reply);
   void survey(admin::ApiReply reply);
   void add_to_survey(SurveyRound& round, const ServersSurvey::Lists& lists);
-  void answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists);
+  void answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists, const admin::Haproxies& haproxies);
 
   reactor::Loop& loop_;
   const config::Config& config_;

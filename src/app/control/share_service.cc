@@ -15,9 +15,6 @@ constexpr std::size_t kShareQueriesMax =
     ShareService::kCommandsMax * SharesSurvey::kAtOnce + share::RuleSync::kExchangesMax;
 // Each QueryClient in a process needs its own lane, which is a range of query ids.
 constexpr std::uint8_t kRuleLane = 1;
-// Commands report a failed sidecar for this long, because its HAProxy may still split traffic by an old rule. Such a
-// report can make a deployment fail, so a sidecar that is gone for good must not be reported for much longer.
-constexpr Duration kLostIsNewsFor = 10min;
 
 std::string check_backend(const admin::ShareRequest& request) {
   if (request.backend.empty()) return request.rule ? "a rule needs a backend; name one" : "";
@@ -42,27 +39,16 @@ void add_sidecar(std::vector<admin::SidecarShares>& sidecars, const admin::Sidec
   }
 }
 
-/// Adds the sidecars that gossip recently declared failed to `answer.lost`, unless etcd still reaches them.
-void add_lost_sidecars(admin::ShareAnswer& answer, const serf::Members& members, Instant now) {
-  for (const serf::Slot slot : members.slots()) {
-    const serf::Member& member = members[slot];
-    if (member.status != serf::Status::kFailed || now - member.gone_since > kLostIsNewsFor) continue;
-    const auto is_it = [&member](const admin::SidecarShares& each) { return each.name == member.name.view(); };
-    if (member.role() == MemberRole::kSidecar && std::none_of(answer.sidecars.begin(), answer.sidecars.end(), is_it)) {
-      answer.lost.emplace_back(member.name.view());
-    }
-  }
-}
-
 }  // namespace
 
 ShareService::ShareService(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip,
-                           RoleView& view, admin::ApiDispatcher& api)
+                           RoleView& view, HaproxyDirectory& haproxies, admin::ApiDispatcher& api)
     : loop_(loop),
       config_(config),
       log_(log),
       gossip_(gossip),
       view_(view),
+      haproxies_(haproxies),
       queries_(loop, gossip, kShareQueriesMax, kRuleLane),
       exchanges_(loop, gossip, queries_, rules_, is_sidecar(),
                  [this](const share::VersionedRule& rule, std::string_view from) { merge(rule, from); }),
@@ -242,7 +228,7 @@ void ShareService::begin(Command& command, const share::VersionedRule* rule) {
   // Even a read-only command sends the current rule, in case a sidecar missed the request that set it.
   if (const share::VersionedRule* const known = rules().find(command.backend)) request.rule = *known;
   const bool asks_itself = is_sidecar() && !is_store_alone();
-  command.pending = 1 + (store_ != nullptr ? 1 : 0) + (asks_itself ? 1 : 0);
+  command.pending = 2 + (store_ != nullptr ? 1 : 0) + (asks_itself ? 1 : 0);
   if (store_ != nullptr) {
     store_->ask(command.backend, rule, [this, &command](RuleStore::Result result) {
       for (const admin::SidecarShares& sidecar : result.sidecars) add_sidecar(command.answer.sidecars, sidecar);
@@ -267,6 +253,10 @@ void ShareService::begin(Command& command, const share::VersionedRule* rule) {
       end_step(command);
     });
   }
+  haproxies_.list([this, &command](const admin::Haproxies& haproxies) {
+    command.haproxies = haproxies;
+    end_step(command);
+  });
   command.survey = std::make_unique<SharesSurvey>(loop_, gossip_, queries_);
   command.survey->begin(request, [this, &command](const std::vector<admin::ShareAnswer>& reports) {
     for (const admin::ShareAnswer& report : reports) take_report(command, report);
@@ -286,6 +276,8 @@ void ShareService::take_report(Command& command, const admin::ShareAnswer& repor
 void ShareService::end_step(Command& command) {
   if (--command.pending > 0) return;
   const admin::ApiReply reply = *std::exchange(command.reply, std::nullopt);
+  const admin::Haproxies haproxies = std::exchange(command.haproxies, {});
+  if (command.error.empty()) command.error = haproxies.error;
   const std::string error = std::exchange(command.error, {});
   admin::ShareAnswer answer = std::exchange(command.answer, {});
   if (!error.empty() && is_store_alone()) return reply.fail(503, error);
@@ -301,7 +293,7 @@ void ShareService::end_step(Command& command) {
   if (gossip_.is_on() && !gossip_.joined() && gossip_.members().count(serf::Status::kAlive) < 2) {
     answer.notes.emplace_back("this member has not joined the cluster yet, and knows no other sidecar");
   }
-  if (gossip_.is_on()) add_lost_sidecars(answer, gossip_.members(), loop_.now());
+  answer.lost = haproxies.missing_from(answer.sidecars);
   reply.json(to_json(answer));
 }
 

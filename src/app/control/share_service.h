@@ -14,6 +14,7 @@
 #include "admin/api_dispatcher.h"
 #include "admin/servers.h"
 #include "admin/shares.h"
+#include "app/control/haproxy_directory.h"
 #include "app/control/role_view.h"
 #include "app/control/rollout_sightings.h"
 #include "app/control/rule_exchanges.h"
@@ -67,7 +68,7 @@ class ShareService {
   static constexpr std::size_t kCommandsMax = 8;
 
   ShareService(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
-               admin::ApiDispatcher& api);
+               HaproxyDirectory& haproxies, admin::ApiDispatcher& api);
 
   /// Returns the rules in effect, or no rules while haproxy.accept_shares is off. Rules received while the setting is
   /// off are stored, and take effect when it is turned on.
@@ -85,6 +86,7 @@ class ShareService {
   /// `store` must outlive this object.
   void set_store(RuleStore* store) { store_ = store; }
   [[nodiscard]] RuleStore* store() const { return store_; }
+  [[nodiscard]] HaproxyDirectory& haproxies() const { return haproxies_; }
   /// Returns this member's own report on how it splits the traffic of `backend`.
   [[nodiscard]] admin::SidecarShares own_shares(std::string_view backend) const;
   /// Returns the digest of the rules, which a sidecar publishes as a gossip tag so that other members can detect
@@ -112,6 +114,7 @@ class ShareService {
     int pending = 0;
     std::string error;
     admin::ShareAnswer answer;
+    admin::Haproxies haproxies;
     std::unique_ptr<SharesSurvey> survey;
   };
   [[nodiscard]] bool is_sidecar() const { return config_.role == config::Role::kSidecar; }
@@ -131,6 +134,7 @@ class ShareService {
   Log& log_;
   GossipDriver& gossip_;
   RoleView& view_;
+  HaproxyDirectory& haproxies_;
   share::RuleBook rules_;
   const share::RuleBook no_rules_{};
   bool accepts_ = true;

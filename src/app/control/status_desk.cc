@@ -12,7 +12,7 @@
 namespace shoal::app {
 
 StatusDesk::StatusDesk(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, RoleView& view,
-                       admin::ApiDispatcher& api)
+                       HaproxyDirectory& haproxies, admin::ApiDispatcher& api)
     : loop_(loop), config_(config), gossip_(gossip), view_(view), started_(loop.now()), timer_(loop, [this] {
         settle();
       }) {
@@ -32,8 +32,16 @@ StatusDesk::StatusDesk(reactor::Loop& loop, const config::Config& config, Gossip
   api.handle("/v1/status", [this](const ApiRequest&, ApiReply reply) {
     ask({Question::kStatus, [this, reply](Instant since) { reply.json(to_json(status(since))); }});
   });
-  api.handle("/v1/findings", [this](const ApiRequest&, ApiReply reply) {
-    find_trouble([reply](const std::vector<admin::Finding>& found) { reply.json(to_json(found)); });
+  api.handle("/v1/findings", [this, &haproxies](const ApiRequest&, ApiReply reply) {
+    find_trouble([this, &haproxies, reply](const std::vector<admin::Finding>& own) {
+      haproxies.list([this, reply, found = own](const admin::Haproxies& list) mutable {
+        for (const admin::ListedHaproxy& haproxy : list.listed) {
+          if (!haproxy.is_absent || haproxy.sidecar == gossip_.name()) continue;
+          found.emplace_back(admin::absence_finding(haproxy)).node = gossip_.name();
+        }
+        reply.json(to_json(found));
+      });
+    });
   });
   loop_.at_end_of_turn([this] { settle(); });
 }

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "admin/api_dispatcher.h"
+#include "app/control/haproxy_directory.h"
 #include "app/control/role_view.h"
 #include "app/gossip/gossip_driver.h"
 #include "base/containers.h"
@@ -28,7 +29,7 @@ class StatusDesk {
 
   /// Handles the endpoints for health, status and findings. All arguments must outlive the desk.
   StatusDesk(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, RoleView& view,
-             admin::ApiDispatcher& api);
+             HaproxyDirectory& haproxies, admin::ApiDispatcher& api);
 
   // Each of these calls `done` once, inside the call or later.
   void list_servers(OnServers done);

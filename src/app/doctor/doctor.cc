@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "admin/findings.h"
+#include "admin/haproxies.h"
 #include "app/cli/client/shoal_choice.h"
 #include "app/common/host_settings.h"
 #include "app/doctor/doctor_config.h"
@@ -206,6 +207,10 @@ Asked look_at_shoals(Client& client, const std::vector<std::string>& sockets, Fi
     std::erase_if(of_each[i], [&out](const Finding& finding) {
       return finding.about == gossip::kAboutExposure && finding.severity == admin::kInfo &&
              admin::has_finding(out, finding);
+    });
+    // They also all report the same absent sidecars.
+    std::erase_if(of_each[i], [&out](const Finding& finding) {
+      return admin::is_absence_finding(finding) && admin::has_finding(out, finding);
     });
     out.insert(out.end(), of_each[i].begin(), of_each[i].end());
   }

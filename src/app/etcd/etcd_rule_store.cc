@@ -10,10 +10,6 @@
 namespace shoal::app {
 namespace {
 
-// A sidecar that vanished without applying a traffic-splitting rule is reported for this long after the rule was set. A
-// sidecar that gossip declares failed is reported for equally long.
-constexpr Duration kAwaitedFor = 10min;
-constexpr std::size_t kAwaitedMax = 1024;
 constexpr const char* kNotAskedThroughEtcd = "the sidecars cannot be asked through etcd: ";
 
 bool has_tag_without_task(const std::vector<admin::SidecarShares>& sidecars) {
@@ -47,6 +43,7 @@ EtcdRuleStore::EtcdRuleStore(reactor::Loop& loop, const config::Config& config, 
         for (const Round& round : rounds_) {
           if (round.survey != nullptr) round.survey->on_deadline(loop_.now());
         }
+        for (const Lookup& each : lookups_) each.lookup->on_deadline(loop_.now());
       }) {
   loop_.at_end_of_turn([this] { settle(); });
 }
@@ -56,17 +53,15 @@ EtcdRuleStore::EtcdRuleStore(reactor::Loop& loop, const config::Config& config, 
     : EtcdRuleStore(loop, config, link, share_service.heard(),
                     [&share_service](const share::VersionedRule& rule) { share_service.merge(rule); }) {
   share_service.set_store(this);
+  share_service.haproxies().set_store(this);
 }
 
 void EtcdRuleStore::ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) {
   etcd::Survey::Options options{std::string(kSharesQuestion).append(backend), std::nullopt};
   if (rule != nullptr) options.rule = *rule;
-  begin(std::move(options),
-        [this, name = std::string(backend), sets_rule = rule != nullptr, done = std::move(done)](const auto& found) {
-          Result result = shares_of(found, sets_rule);
-          if (result.error.empty()) follow_awaited(name, sets_rule, result.sidecars);
-          done(std::move(result));
-        });
+  begin(std::move(options), [this, sets_rule = rule != nullptr, done = std::move(done)](const auto& found) {
+    done(shares_of(found, sets_rule));
+  });
 }
 
 void EtcdRuleStore::ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) {
@@ -78,7 +73,7 @@ void EtcdRuleStore::ask_servers(std::vector<std::string> skipped, std::function<
 
 void EtcdRuleStore::tell_rollout(const admin::ShareRequest& request, std::function<void()> done) {
   // Rollout progress is only shown on the status page, so skip the update if other commands may need the capacity.
-  if (rounds_.size() > kCallsMax / 2) return done();
+  if (rounds_.size() > kRoundsMax / 2) return done();
   begin({std::string(kRolloutQuestion) + to_json(request), std::nullopt},
         [done = std::move(done)](const etcd::Survey::Result&) { done(); });
 }
@@ -103,7 +98,7 @@ void EtcdRuleStore::ask_each(std::string question, std::vector<std::string> skip
 
 void EtcdRuleStore::begin(etcd::Survey::Options options, Done done) {
   Round& round = rounds_.emplace_back(Round{nullptr, {}, std::move(done)});
-  if (rounds_.size() > kCallsMax) {
+  if (rounds_.size() > kRoundsMax) {
     round.refusal = etcd::call_end(etcd::Code::kResourceExhausted, "too many commands at once; try again");
   } else if (config_.gossip.enabled && !link_.is_up() && !link_.trouble().empty()) {
     // etcd is down, but the command can use gossip, so fail at once instead of waiting. The sidecars will copy the rule
@@ -117,6 +112,7 @@ void EtcdRuleStore::begin(etcd::Survey::Options options, Done done) {
 }
 
 void EtcdRuleStore::settle() {
+  settle_lookups();
   for (std::size_t i = 0; i < rounds_.size();) {
     if (rounds_[i].survey != nullptr && !rounds_[i].survey->is_done()) {
       ++i;
@@ -129,36 +125,35 @@ void EtcdRuleStore::settle() {
   }
   Instant next = kNever;
   for (const Round& round : rounds_) next = earlier(next, round.survey->next_deadline());
+  for (const Lookup& each : lookups_) next = earlier(next, each.lookup->next_deadline());
   timer_.at(next);
 }
 
-/// Adds an error entry to `sidecars` for each sidecar that stopped responding and then vanished from etcd before
-/// applying the latest traffic share rule. A frozen sidecar vanishes when its etcd lease expires, after 10 s. Without
-/// the entry, a command would see only the remaining sidecars and conclude that all have the rule. A sidecar is tracked
-/// until it applies the rule, a new rule is set, or kAwaitedFor has passed.
-void EtcdRuleStore::follow_awaited(const std::string& backend, bool sets_rule,
-                                   std::vector<admin::SidecarShares>& sidecars) {
-  const Instant now = loop_.now();
-  std::erase_if(awaited_, [&](const Awaited& awaited) {
-    return now - awaited.since > kAwaitedFor || (sets_rule && awaited.backend == backend);
-  });
-  for (const admin::SidecarShares& sidecar : sidecars) {
-    if (sets_rule && awaited_.size() < kAwaitedMax) awaited_.push_back({backend, sidecar.name, now});
-  }
-  for (Awaited& awaited : std::exchange(awaited_, {})) {
-    const auto is_it = [&awaited](const admin::SidecarShares& sidecar) { return sidecar.name == awaited.name; };
-    const auto listed = std::find_if(sidecars.begin(), sidecars.end(), is_it);
-    if (awaited.backend == backend && listed != sidecars.end()) {
-      awaited.is_silent = !listed->error.empty();
-      if (!awaited.is_silent && (listed->backends.empty() || listed->backends.front().waits_for.empty())) continue;
-    } else if (awaited.backend == backend) {
-      // A sidecar that vanished without first missing a survey is assumed to have shut down normally, so forget it.
-      if (!awaited.is_silent) continue;
-      admin::SidecarShares& lost = sidecars.emplace_back();
-      lost.name = awaited.name;
-      lost.error = "it does not answer, and its lease in etcd has expired";
+void EtcdRuleStore::list_haproxies(std::string dismissed, HaproxyStore::Done done) {
+  const auto fail = [&done](std::string_view why) { done({{}, kNotAskedThroughEtcd + std::string(why)}, false); };
+  if (lookups_.size() == kRoundsMax) return fail("too many commands at once; try again");
+  if (config_.gossip.enabled && !link_.is_up() && !link_.trouble().empty()) return fail(link_.trouble());
+  lookups_.push_back({std::make_unique<etcd::HaproxyLookup>(keys_, std::move(dismissed), link_.calls(), loop_.now()),
+                      std::move(done)});
+  timer_.at(loop_.now());
+}
+
+void EtcdRuleStore::settle_lookups() {
+  for (std::size_t i = 0; i < lookups_.size();) {
+    if (!lookups_[i].lookup->is_done()) {
+      ++i;
+      continue;
     }
-    awaited_.push_back(std::move(awaited));
+    const Lookup ended = std::move(lookups_[i]);
+    lookups_.erase(lookups_.begin() + static_cast<std::ptrdiff_t>(i));
+    const etcd::HaproxyLookup::Result& found = ended.lookup->result();
+    admin::Haproxies out;
+    if (found.end.code != etcd::Code::kOk) out.error = kNotAskedThroughEtcd + reason_of(found.end);
+    for (const etcd::HaproxyLookup::Haproxy& haproxy : found.haproxies) {
+      const std::string name = plain_text(haproxy.sidecar);
+      if (out.error.empty() && out.find(name) == nullptr) out.listed.push_back({name, haproxy.is_absent});
+    }
+    ended.done(std::move(out), found.has_dismissed);
   }
 }
 

@@ -16,6 +16,7 @@
 #include "app/etcd/etcd_link.h"
 #include "base/rng.h"
 #include "config/config.h"
+#include "etcd/haproxy_lookup.h"
 #include "etcd/share_keys.h"
 #include "etcd/survey.h"
 #include "reactor/loop.h"
@@ -32,16 +33,18 @@ inline constexpr std::string_view kServersQuestion = "servers";
 /// follows the prefix. A sidecar sends an empty answer, whether or not its version supports the question.
 inline constexpr std::string_view kRolloutQuestion = "rollout:";
 
-class EtcdRuleStore final : public RuleStore {
+class EtcdRuleStore final : public RuleStore, public HaproxyStore {
  public:
-  // At most this many surveys run at once, and each uses one etcd call. The value matches ShareService::kCommandsMax.
-  static constexpr std::size_t kCallsMax = 8;
+  // At most this many surveys run at once, and as many lookups of the HAProxies. Each uses one etcd call. The value
+  // matches ShareService::kCommandsMax.
+  static constexpr std::size_t kRoundsMax = 8;
+  static constexpr std::size_t kCallsMax = 2 * kRoundsMax;
 
   /// `link` must have been opened with capacity for kCallsMax extra calls. `merge` adds a rule to `book`. All
   /// references must outlive this object, which must stay alive until the event loop stops.
   EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, const share::RuleBook& book,
                 etcd::Survey::Merge merge);
-  /// Uses the rules of `share_service`, and registers this object as the RuleStore of `share_service`.
+  /// Uses the rules of `share_service`, and registers this object as its RuleStore and HaproxyStore.
   EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, ShareService& share_service);
 
   void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) override;
@@ -49,6 +52,7 @@ class EtcdRuleStore final : public RuleStore {
   void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) override;
   void ask_for_reports(std::string request, std::vector<std::string> skipped,
                        std::function<void(const Replies&)> done) override;
+  void list_haproxies(std::string dismissed, HaproxyStore::Done done) override;
 
   struct Answers {
     std::string error;  // If the sidecars could not be queried, this gives the reason and the fix.
@@ -64,16 +68,13 @@ class EtcdRuleStore final : public RuleStore {
     etcd::CallEnd refusal;                 // If `survey` is null, this gives the reason.
     Done done;
   };
-  /// Identifies a sidecar that has not yet applied the latest rule that this object stored for the backend.
-  struct Awaited {
-    std::string backend;
-    std::string name;
-    Instant since;
-    bool is_silent = false;  // True if the sidecar did not answer in the last survey that listed it.
+  struct Lookup {
+    std::unique_ptr<etcd::HaproxyLookup> lookup;
+    HaproxyStore::Done done;
   };
   void begin(etcd::Survey::Options options, Done done);
   void settle();
-  void follow_awaited(const std::string& backend, bool sets_rule, std::vector<admin::SidecarShares>& sidecars);
+  void settle_lookups();
   [[nodiscard]] Result shares_of(const etcd::Survey::Result& found, bool sets_rule) const;
   [[nodiscard]] Lists lists_of(const etcd::Survey::Result& found, Duration took) const;
   [[nodiscard]] std::string reason_of(const etcd::CallEnd& failure) const;
@@ -86,7 +87,7 @@ class EtcdRuleStore final : public RuleStore {
   etcd::ShareKeys keys_;
   Rng rng_;
   std::vector<Round> rounds_;
-  std::vector<Awaited> awaited_;
+  std::vector<Lookup> lookups_;
   reactor::Timer timer_;
 };
 

@@ -75,9 +75,16 @@ void GossipDriver::check_address() {
   runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.move(now, advertise(), out); });
 }
 
+Bytes GossipDriver::marked_meta(const Tags& tags, MutableBytes memory) const {
+  const Bytes meta = encode_meta(tags, memory);
+  if (meta.empty() || meta.size() + mark_.size() + swim::kIdBytes > memory.size()) return meta;
+  ByteWriter(memory.subspan(meta.size())).put(as_bytes(mark_));
+  return memory.first(meta.size() + mark_.size());
+}
+
 void GossipDriver::start(const Tags& tags) {
   std::array<std::uint8_t, swim::kMetaBytesMax> memory;
-  const Bytes meta = encode_meta(tags, memory);
+  const Bytes meta = marked_meta(tags, memory);
   if (!is_on()) {
     joiner_.start_alone();
     start_lone_node(meta);
@@ -131,7 +138,7 @@ void GossipDriver::settings_changed() {
 
 void GossipDriver::set_tags(const Tags& tags) {
   std::array<std::uint8_t, swim::kMetaBytesMax> memory;
-  const Bytes meta = encode_meta(tags, memory);
+  const Bytes meta = marked_meta(tags, memory);
   SHOAL_ASSERT(!meta.empty());  // check_tags has said so.
   runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.set_meta(now, meta, out); });
   if (trust_ != nullptr) trust_->drive([meta](trust::Guard& guard, Instant now) { guard.set_tags(now, meta); });

@@ -117,6 +117,8 @@ class GossipDriver final {
   void start(const Tags& tags);
 
   void set_tags(const Tags& tags);
+  /// Makes `start` and `set_tags` append these bytes to the tags, if there is room (announce/haproxy_mark.h).
+  void set_mark(std::string mark) { mark_ = std::move(mark); }
   void ask(const gossip::Question& question);
   void ask(const announce::SendQuery& q) { ask({q.token, q.route, q.to, q.sidecar, q.query, q.payload, q.timeout}); }
   /// False: too large, too late, or answered before.
@@ -202,6 +204,7 @@ class GossipDriver final {
  private:
   void look_for_address(std::function<void()> ready);
   void check_address();
+  [[nodiscard]] Bytes marked_meta(const Tags& tags, MutableBytes memory) const;
   /// Starts the node of a process whose gossip is off. Others still ask it for names, tags and members.
   void start_lone_node(Bytes meta);
   void move_lone_node();
@@ -223,6 +226,7 @@ class GossipDriver final {
   GossipHandler& handler_;
   GossipListener* listener_ = nullptr;
   std::vector<config::Tag> operator_tags_;
+  std::string mark_;
   serf::Outbox news_;  // Of this turn.
   bool giving_news_ = false;
   bool left_alone_ = false;

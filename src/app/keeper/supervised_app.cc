@@ -237,7 +237,7 @@ class SupervisedApp {
       proxy_.signal(to_proxy->signal);
     } else if (const auto* to_sidecar = std::get_if<keeper::SignalSidecar>(&effect)) {
       // Until it is waited for here, its pid cannot be another's.
-      if (sidecar_.pid() != 0) static_cast<void>(reactor::signal_process(sidecar_.pid(), to_sidecar->signal));
+      if (sidecar_.pid() != 0) static_cast<void>(reactor::signal_process(sidecar_.pid(), sent_as(*to_sidecar)));
     } else if (std::holds_alternative<keeper::ReloadProxy>(effect)) {
       if (proxy_.reload()) {
         log_.info("HAProxy is told to reload", {{"pid", proxy_.pid()}});
@@ -253,6 +253,14 @@ class SupervisedApp {
     } else if (const auto* happened = std::get_if<keeper::Note>(&effect)) {
       note(*happened);
     }
+  }
+
+  /// A sidecar that quits at once cannot see whether HAProxy is about to end too, so the signal tells it.
+  [[nodiscard]] int sent_as(const keeper::SignalSidecar& order) const {
+    using State = keeper::Keeper::ProxyState;
+    const State proxy = keeper_.proxy();
+    const bool ends_haproxy = proxy == State::kStopping || proxy == State::kEnding || proxy == State::kKilling;
+    return order.signal == SIGQUIT && ends_haproxy ? kQuitWithHaproxy : order.signal;
   }
 
   void note(const keeper::Note& n) {

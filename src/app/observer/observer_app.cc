@@ -211,7 +211,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   }
 
   void on_member(const serf::MemberEvent& event, const serf::Member* member) override {
-    control_.shares().on_member(event.name, member);
+    control_.on_member(event, member);
   }
   void on_response(std::uint64_t token, std::string_view from, Bytes payload) override {
     if (calls_ == nullptr || !calls_->on_response(token, from, payload)) {

@@ -11,6 +11,8 @@ namespace {
 /// This limits how long deregistering from etcd can delay the sidecar's exit. Giving up early is cheap, because the
 /// sidecar's key expires after 10 s anyway (etcd::Responder::kTtl).
 constexpr Duration kUnlistWithin = 300ms;
+// The key that lists this HAProxy is renewed this often, so it expires within this time of ten minutes after a crash.
+constexpr Duration kHaproxyKeyRenewal = 20s;
 // To avoid flooding the log, at most kBadRulesMost invalid rules are logged per kBadRulesEvery.
 constexpr std::uint32_t kBadRulesMost = 20;
 constexpr Duration kBadRulesEvery = 10s;
@@ -19,7 +21,7 @@ constexpr std::size_t kBadRuleShown = 200;
 }  // namespace
 
 EtcdRules::EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log, EtcdLink& link,
-                     GossipControl& control, Rng rng)
+                     GossipControl& control, const announce::HaproxyMark& mark, Rng rng)
     : loop_(loop),
       config_(config),
       log_(log),
@@ -32,6 +34,11 @@ EtcdRules::EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log
       responder_(
           keys_, config.node.name, link.calls(), [this](std::string_view question) { return answer(question); },
           rng.fork(), loop.now()),
+      mark_(mark),
+      haproxy_key_({.key = keys_.haproxy(std::to_string(mark.site)),
+                    .ttl = announce::HaproxyList::kListedFor + kHaproxyKeyRenewal,
+                    .renew_every = kHaproxyKeyRenewal},
+                   link.calls(), rng.fork(), loop.now()),
       mirror_(keys_, link.calls(), share_service_.heard(),
               {[this](const share::VersionedRule& rule) { share_service_.merge(rule); },
                [this](auto key, auto value, auto why) { log_bad_value(key, value, why); },
@@ -40,6 +47,7 @@ EtcdRules::EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log
       timer_(loop, [this] {
         mirror_.on_deadline(loop_.now());
         responder_.on_deadline(loop_.now());
+        haproxy_key_.on_deadline(loop_.now());
       }) {}
 
 void EtcdRules::settle() {
@@ -51,12 +59,26 @@ void EtcdRules::settle() {
     log_.warn("share rules in etcd are no longer followed", {{"fix", keys_.permission_fix()}});
   }
   responder_.update(now, was_followed_ && leave_by_ == kNever);
-  timer_.at(std::min({mirror_.next_deadline(), responder_.next_deadline(), on_left_ ? leave_by_ : kNever}));
-  if (on_left_ && (responder_.is_gone() || now >= leave_by_)) loop_.post(std::exchange(on_left_, nullptr));
+  keep_haproxy_key(now);
+  timer_.at(std::min({mirror_.next_deadline(), responder_.next_deadline(), haproxy_key_.next_deadline(),
+                      on_left_ ? leave_by_ : kNever}));
+  if (on_left_ && (is_unlisted() || now >= leave_by_)) loop_.post(std::exchange(on_left_, nullptr));
+}
+
+void EtcdRules::keep_haproxy_key(Instant now) {
+  if (mark_.fate == announce::HaproxyMark::Fate::kNone || (haproxy_key_.is_denied() && !responder_.is_listed())) {
+    haproxy_key_.remove(now);
+  } else if (responder_.is_listed()) {
+    haproxy_key_.put(now, config_.node.name);
+  }
+}
+
+bool EtcdRules::is_unlisted() const {
+  return responder_.is_gone() && (mark_.fate != announce::HaproxyMark::Fate::kNone || haproxy_key_.is_gone());
 }
 
 void EtcdRules::leave(std::function<void()> done) {
-  if (responder_.is_gone() || !link_.is_up()) return done();
+  if (is_unlisted() || !link_.is_up()) return done();
   leave_by_ = loop_.now() + kUnlistWithin;
   on_left_ = std::move(done);
   timer_.at(loop_.now());

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "announce/haproxy_mark.h"
 #include "app/control/gossip_control.h"
 #include "app/etcd/etcd_link.h"
 #include "app/etcd/etcd_rule_store.h"
@@ -23,22 +24,24 @@ namespace shoal::app {
 
 class EtcdRules {
  public:
-  static constexpr std::size_t kCallsMax =
-      etcd::RuleMirror::kCallsMax + etcd::Responder::kCallsMax + EtcdRuleStore::kCallsMax;
+  static constexpr std::size_t kCallsMax = etcd::RuleMirror::kCallsMax + etcd::Responder::kCallsMax +
+                                           etcd::Registration::kCallsMax + EtcdRuleStore::kCallsMax;
 
   /// `link` must have been started. All references must stay valid while this object is in use.
   EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log, EtcdLink& link, GossipControl& control,
-            Rng rng);
+            const announce::HaproxyMark& mark, Rng rng);
 
   /// Call this at the end of each event loop iteration.
   void settle();
   /// Returns true once the rules have been read, or etcd has denied access to them.
   [[nodiscard]] bool is_settled() const { return mirror_.is_settled(); }
-  /// Removes this sidecar from etcd's list of running sidecars, so that no command waits for its response. Calls `done`
-  /// within 300 ms, possibly before returning.
+  /// Removes this sidecar from etcd's list of running sidecars, so that no command waits for its response. Its HAProxy
+  /// stays listed if the mark says that it keeps serving. Calls `done` within 300 ms, possibly before returning.
   void leave(std::function<void()> done);
 
  private:
+  void keep_haproxy_key(Instant now);
+  [[nodiscard]] bool is_unlisted() const;
   void on_request(std::string_view question, std::int64_t lease);
   [[nodiscard]] std::string answer(std::string_view question) const;
   void log_bad_value(std::string_view key, std::string_view value, std::string_view why);
@@ -53,6 +56,8 @@ class EtcdRules {
   etcd::ShareKeys keys_;
   EtcdRuleStore store_;
   etcd::Responder responder_;
+  const announce::HaproxyMark& mark_;
+  etcd::Registration haproxy_key_;  // etcd/haproxy_lookup.h describes this key.
   etcd::RuleMirror mirror_;
   bool was_followed_ = false;  // This is set once the watch on the rules works, and cleared when etcd denies access.
   // Each query from a shoal command is identified by an etcd lease. This is the lease of the latest query that is

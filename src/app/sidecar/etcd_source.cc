@@ -102,7 +102,8 @@ Result<void> EtcdSource::open() {
                     etcd::SidecarRenewals::kCallsMax);
 }
 
-void EtcdSource::start(const sidecar::Core& core, GossipControl& control, Routing* routing) {
+void EtcdSource::start(const sidecar::Core& core, GossipControl& control, const announce::HaproxyMark& mark,
+                       Routing* routing) {
   core_ = &core;
   routing_ = routing;
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
@@ -111,7 +112,7 @@ void EtcdSource::start(const sidecar::Core& core, GossipControl& control, Routin
   }
   watcher_ = std::make_unique<etcd::Watcher>(watcher_options(config_), link_.calls(), rng_.fork(), loop_.now());
   link_.start();
-  rules_ = std::make_unique<EtcdRules>(loop_, config_, log_, link_, control, rng_.fork());
+  rules_ = std::make_unique<EtcdRules>(loop_, config_, log_, link_, control, mark, rng_.fork());
   if (routing != nullptr) routes_ = std::make_unique<EtcdRoutes>(loop_, config_, link_, routing->router(), rng_.fork());
   watcher_->start(loop_.now());
   outage_ = std::make_unique<etcd::Outage>(config_.etcd.prefix, link_.calls(), loop_.now());

@@ -47,7 +47,7 @@ class EtcdSource {
   [[nodiscard]] Result<void> open();
   /// Starts the watch. Servers that `core` has restored from the state file keep their names. The arguments must stay
   /// valid while this object is in use. `routing` may be null.
-  void start(const sidecar::Core& core, GossipControl& control, Routing* routing);
+  void start(const sidecar::Core& core, GossipControl& control, const announce::HaproxyMark& mark, Routing* routing);
   /// Call this at the end of each event loop iteration. No key is reported to the core before `tell_from`. The first
   /// report also waits, for a limited time, until the traffic-splitting rules have been read from etcd.
   void settle(Instant tell_from);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "app/common/process.h"
+#include "app/common/render_reply.h"
 #include "app/common/service_manager.h"
 #include "app/control/gossip_control.h"
 #include "app/control/rpc_server.h"
@@ -23,6 +24,7 @@
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
 #include "app/sidecar/failure_notifier.h"
+#include "app/sidecar/haproxy_fate.h"
 #include "app/sidecar/member_words.h"
 #include "app/sidecar/own_tags.h"
 #include "app/sidecar/saved_shares.h"
@@ -47,7 +49,7 @@ namespace {
 
 using sidecar::Stop;
 
-constexpr std::initializer_list<int> kSignals = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2};
+constexpr std::initializer_list<int> kSignals = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, kQuitWithHaproxy};
 constexpr Duration kLeaveMost = 2s;
 constexpr std::size_t kQueriesMax = 4096;  // That wait for HAProxy; a storm's next ones are asked to come again.
 /// From the join until gossip has told of all members, and most tasks have answered a solicit.
@@ -202,13 +204,15 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     keep_shares_in(pool_file_, last, *core_, control_.shares(), shares_, tags_);
     config_writer_.follow(*core_);
     if (routing_ != nullptr) start_routing();
+    fate_.start(config_.haproxy, gossip_.advertise().addr);
+    gossip_.set_mark(announce::encoded_mark(fate_.mark()));
     gossip_.start(own_tags_.all());
     for (const sidecar::LastServer& server : last.servers) {
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
     view_.set_trust(gossip_.trust());
     if (gossip_.trust() != nullptr) follow_token_holders(*gossip_.trust());
-    if (etcd_ != nullptr) etcd_->start(*core_, control_, routing_.get());
+    if (etcd_ != nullptr) etcd_->start(*core_, control_, fate_.mark(), routing_.get());
     failures_ = std::make_unique<FailureNotifier>(loop_, gossip_, etcd_.get(), *core_,
                                               [this](std::string_view node, auto news) { tell_notice(node, news); });
     pool_file_.follow(*core_);
@@ -252,6 +256,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
 
   void on_signal(int signal) {
     if (signal == SIGUSR1 || signal == SIGUSR2) return;  // By default they would end us.
+    if (signal == kQuitWithHaproxy) {
+      fate_.on_stop_by_parent();
+      signal = SIGQUIT;
+    }
     if (signal == SIGHUP) {
       return service_manager_.reload([this] {
         const bool has_changed = settings_.reread(log_);
@@ -297,11 +305,15 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     switch (stop_.happen(event)) {
       case Stop::Act::kNothing: return;
       case Stop::Act::kServeOn:
+        fate_.on_serving_on();
         log_.info("serving until HAProxy is gone", {{"at_most_ms", serve_most()}});
         return stop_timer_.at(loop_.now() + serve_most());
       case Stop::Act::kLeave:
         leave_by_ = loop_.now() + kLeaveMost;
         stop_timer_.at(leave_by_);
+        fate_.decide(*core_);
+        gossip_.set_mark(announce::encoded_mark(fate_.mark()));
+        gossip_.set_tags(own_tags_.all());
         return gossip_.leave();
       case Stop::Act::kEnd:
         return cloudwatch_ == nullptr ? leave_etcd() : cloudwatch_->finish([this] { leave_etcd(); });
@@ -373,6 +385,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (proxy == 0) config_writer_.on_config_read({});
     // What another sidecar drives is none of ours: that one answers for it.
     const bool nobody_listens = failure != RuntimeFailure::kOther;
+    if (nobody_listens && stream == haproxy::Stream::kMain) fate_.on_haproxy_missed();
     tell_core([&](auto& core, Instant now, auto& out) {
       core.on_connect_failed(now, proxy, stream, why, nobody_listens, out);
     });
@@ -398,9 +411,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       const Field detail{kind == serf::MemberEventKind::kUpdate ? "changed" : "said_by", event.detail};
       log_.info(member_words(kind), {{"node", name}, {"addr", addr}, {"role", role}, detail});
     }
+    control_.on_member(event, member);
     if (name == gossip_.node().name()) return;
     met_somebody_ = true;
-    control_.shares().on_member(name, member);
     if (routing_ != nullptr) routing_->on_member(name, member);
     tell_member(kind, name, member);
   }
@@ -588,6 +601,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   void note(const sidecar::Event& e) {
     using Kind = sidecar::EventKind;
     if (e.kind == Kind::kHaproxyUp || e.kind == Kind::kHaproxyReplaced) away_told_[e.proxy] = false;
+    if (e.kind == Kind::kHaproxyDown) fate_.on_haproxy_missed();
     const bool is_own_reload = routing_ != nullptr && routing_->is_reloading();  // That is no cause for a warning.
     if (e.kind == Kind::kHaproxyReplaced && is_own_reload) return;
     if (e.kind == Kind::kHaproxyDown && !is_own_reload) tell_haproxy_away(e.proxy, e.text.view(), false, e.loss);
@@ -617,6 +631,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   std::unique_ptr<Routing> routing_;  // None unless it keeps routes.
   std::unique_ptr<EtcdSource> etcd_;  // None unless etcd.endpoints is set.
   Stop stop_;
+  HaproxyFate fate_;
   Instant leave_by_ = kNever;
   ConfigMonitor configs_;
   ConfigWriter config_writer_;

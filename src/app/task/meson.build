@@ -5,6 +5,7 @@ app_task_sources = files(
   'etcd_registrar.cc',
   'failure_trace.cc',
   'held_lifelines.cc',
+  'move_guard.cc',
   'renew_handler.cc',
   'service_binds.cc',
   'task_app.cc',

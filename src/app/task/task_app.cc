@@ -571,7 +571,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const std::string_view name = event.name;
     const std::string_view role = member == nullptr ? "" : wire::tag_value(member->meta(), "role");
     log_.debug("member", {{"change", serf::to_text(kind)}, {"node", name}, {"role", role}});
-    control_.shares().on_member(name, member);
+    control_.on_member(event, member);
     const bool reaped = member == nullptr;
     if (name == gossip_.node().name() || (!reaped && decode_role(role) != MemberRole::kSidecar)) return;
     const MemberStatus status = gossip::member_status(kind, member);
@@ -631,7 +631,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   task::SupervisorOutbox supervisor_out_;
   Ring<task::SupervisorEffect> effects_{2 * task::SupervisorOutbox::kEffectsMax};
   reactor::Timer supervisor_timer_;
-  const TaskParts parts_{loop_, config_, log_, *workers_, services_, announcements_, etcd_, supervisor_};
+  const TaskParts parts_{loop_, config_, log_, *workers_, services_, announcements_, etcd_, supervisor_,
+                         control_.haproxies()};
   TaskStatements statements_{parts_};
   TaskDrain drain_{parts_};
   TaskDeparture departure_{parts_, statements_, drain_};

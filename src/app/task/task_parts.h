@@ -2,6 +2,7 @@
 // objects must outlive those users.
 #pragma once
 
+#include "app/control/haproxy_directory.h"
 #include "app/task/announcements.h"
 #include "app/task/etcd_keys.h"
 #include "app/task/task_services.h"
@@ -19,6 +20,7 @@ struct TaskParts {
   Announcements& announcements;
   EtcdKeys& etcd;
   task::Supervisor& supervisor;
+  HaproxyDirectory& haproxies;
 };
 
 }  // namespace shoal::app

@@ -33,6 +33,10 @@ void TaskRenewal::step(task::SupervisorOutbox& out) {
     move = {announce::MoveStage::kMoving,
             "a sidecar has stopped answering through etcd, and its HAProxy may still use the old port"};
   }
+  if (task_.supervisor.has_fallback() && move.stage >= announce::MoveStage::kDraining) {
+    const std::string& absence = move_guard_.obstacle(task_.loop.now());
+    if (!absence.empty()) move = {announce::MoveStage::kMoving, absence};
+  }
   move_obstacle_ = move.reason;
   renewer_.step(task_.loop.now(),
                 {.way = way(),
@@ -104,6 +108,7 @@ void TaskRenewal::on_worker_ready(std::uint32_t generation, task::SupervisorOutb
   for (std::size_t i = 0; i < task_.services.size(); ++i) {
     has_own_port = has_own_port || task_.services.port_of(generation, i) != task_.services.port(i);
   }
+  move_guard_.on_worker_ready(has_own_port);
   renewer_.on_worker_ready(task_.loop.now(), generation, has_own_port, out);
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "app/task/move_guard.h"
 #include "app/task/task_drain.h"
 #include "app/task/task_parts.h"
 #include "app/task/trial_check.h"
@@ -56,6 +57,7 @@ class TaskRenewal {
   TaskDrain& drain_;
   task::Renewer renewer_;
   etcd::RollCall roll_call_;
+  MoveGuard move_guard_{task_.haproxies};
   reactor::Timer timer_;
   std::vector<std::unique_ptr<TrialCheck>> checks_;  // This holds one health check per service, created on first use.
   std::uint32_t newest_served_ = 0;

@@ -37,22 +37,6 @@ bool fails_most_requests(const admin::ShareAnswer& answer, const std::string& ba
   return failures >= least && 2 * failures > requests;
 }
 
-/// Returns the name of a recently failed sidecar, or an empty string. A failed sidecar is ignored if a live sidecar has
-/// the same address, as after a restart.
-std::string find_lost_sidecar(const DeploySnapshot& snapshot) {
-  const std::vector<admin::Member>& members = snapshot.cluster.members;
-  for (const admin::Member& lost : members) {
-    if (std::find(snapshot.shares.lost.begin(), snapshot.shares.lost.end(), lost.name) == snapshot.shares.lost.end())
-      continue;
-    const auto replaces_it = [&lost](const admin::Member& other) {
-      return other.status == admin::MemberState::kAlive && other.role() == MemberRole::kSidecar &&
-             other.addr == lost.addr && other.port == lost.port;
-    };
-    if (std::none_of(members.begin(), members.end(), replaces_it)) return lost.name;
-  }
-  return {};
-}
-
 /// Returns the reason why the new version could not get all requests at every sidecar, or an empty string if it could.
 std::string find_obstacle(const DeployOptions& options, const admin::ShareAnswer& answer, const share::Rule& rule) {
   for (const PendingSidecar& sidecar : pending_sidecars(answer, options.backend, 0)) {
@@ -120,7 +104,18 @@ std::vector<std::string> Deployment::serving() const {
 
 // ---- Before requests are switched to the new version
 
+std::optional<DeployStep> Deployment::await_sidecars() {
+  const SidecarWait::Verdict verdict = sidecar_wait_.judge(now_, snapshot_.shares);
+  if (verdict == SidecarWait::Verdict::kProceed) return std::nullopt;
+  if (verdict == SidecarWait::Verdict::kWait) return DeployStep();
+  const std::string why = "a deployment needs all sidecars (" + unreached_text(snapshot_.shares) + ")";
+  return phase_ == Phase::kBeginning ? refuse(why) : leave_unfinished(why);
+}
+
 DeployStep Deployment::begin() {
+  if (!options_.rolls_back || snapshot_.shares.sidecars.empty()) {
+    if (auto step = await_sidecars()) return *std::move(step);
+  }
   if (snapshot_.shares.sidecars.empty()) return refuse("no sidecar or proxy is known; start one first");
   if (options_.rolls_back) return roll_back();
   if (const std::string why = find_obstacle(options_, snapshot_.shares, rule_); !why.empty()) return refuse(why);
@@ -209,6 +204,7 @@ DeployStep Deployment::await_tasks() {
     tell("note", why + "; it was left from an earlier attempt");
     return start_command();
   }
+  if (auto step = await_sidecars()) return *std::move(step);
   const std::string missing = why_not_ready();
   if (has_held(missing.empty(), command_runs_ ? kForegroundTime : kStandbyTime)) return switch_over();
   if (missing.empty()) return {};
@@ -339,9 +335,8 @@ DeployStep Deployment::stop_old() {
     }
   }
   if (step.tasks.empty()) return after_stop();
-  if (const std::string lost = find_lost_sidecar(snapshot_); !lost.empty()) {
-    return leave_unfinished("the sidecar " + lost + " has failed, and its HAProxy may still need the old tasks; " +
-                            "start it, or run `shoal force-leave " + lost + "` if it is gone for good");
+  if (const std::string unreached = unreached_text(snapshot_.shares); !unreached.empty()) {
+    return leave_unfinished("a HAProxy may still need the old tasks (" + unreached + ")");
   }
   tell("stop", "stopping the old tasks: " + first_few_text(step.tasks));
   stopped_ = step.tasks;
@@ -402,6 +397,12 @@ DeployStep Deployment::fail(const std::string& why) {
 /// run the user's command.
 DeployStep Deployment::stop_new() {
   enter(Phase::kStoppingNew);
+  // A HAProxy that has missed the switch back has no other servers in rotation.
+  if (const std::string unreached = unreached_text(snapshot_.shares);
+      !unreached.empty() && version_before_switch_ != 0) {
+    end_.message += "; the new tasks keep running, because a HAProxy may still use them (" + unreached + ")";
+    return unpin();
+  }
   DeployStep step{DeployStep::Kind::kStopTasks};
   end_.ends_command = true;
   for (const DeployTask& task : tasks_) {

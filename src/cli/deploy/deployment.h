@@ -29,6 +29,7 @@
 #include "cli/deploy/deploy_tasks.h"
 #include "cli/deploy/start_watch.h"
 #include "cli/outcome.h"
+#include "cli/share/absent_sidecars.h"
 
 namespace shoal::cli {
 
@@ -125,6 +126,8 @@ class Deployment {
   DeployStep stop_new();
   DeployStep unpin();
 
+  /// Returns nullopt if every sidecar responds, and otherwise waits or ends the deployment.
+  std::optional<DeployStep> await_sidecars();
   DeployStep roll_back();
   DeployStep stage();
   DeployStep start_command();
@@ -168,6 +171,7 @@ class Deployment {
   Instant entered_at_{};
   Instant holds_since_ = kNever;
   Instant told_at_{};
+  SidecarWait sidecar_wait_;
   std::optional<StartWatch> watch_;
   // These are the shares that the first step set. The last share names the version being deployed or rolled back.
   share::Rule staged_;

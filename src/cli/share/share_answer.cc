@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "admin/haproxies.h"
 #include "base/safe_text.h"
 
 namespace shoal::cli {
@@ -61,18 +62,10 @@ std::vector<PendingSidecar> pending_sidecars(const admin::ShareAnswer& answer, s
     }
     if (!late.reason.empty()) pending.push_back(std::move(late));
   }
-  return pending;
-}
-
-std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<PendingSidecar>& earlier_pending,
-                     const admin::ShareAnswer& answer) {
-  const std::size_t living = pending.size();
-  for (const PendingSidecar& sidecar : earlier_pending) {
-    const auto is_it = [&sidecar](const std::string& name) { return plain_text(name) == sidecar.name; };
-    if (std::none_of(answer.lost.begin(), answer.lost.end(), is_it)) continue;
-    pending.push_back({sidecar.name, "it does not answer, and gossip has declared it failed", true});
+  for (const std::string& name : answer.lost) {
+    pending.push_back({plain_text(name), admin::absence_text(name), false, true});
   }
-  return pending.size() - living;
+  return pending;
 }
 
 std::string to_text(const PendingSidecar& sidecar) { return sidecar.name + ": " + sidecar.reason; }
@@ -82,8 +75,9 @@ std::vector<std::string> why_no_rule(const admin::ShareAnswer& answer, std::stri
     if (sidecar.accepts_rules && backend_at(sidecar, backend) != nullptr) return {};
   }
   std::vector<std::string> lines;
-  lines.emplace_back(answer.sidecars.empty() ? "no sidecar is known, so nothing was changed; start one first"
-                                             : "no sidecar can apply a rule, so nothing was changed");
+  lines.emplace_back(answer.sidecars.empty() && answer.lost.empty()
+                         ? "no sidecar is known, so nothing was changed; start one first"
+                         : "no sidecar can apply a rule, so nothing was changed");
   for (const PendingSidecar& sidecar : pending_sidecars(answer, backend, 0)) lines.push_back("  " + to_text(sidecar));
   for (const std::string& note : answer.notes) lines.push_back("note: " + plain_text(note));
   return lines;

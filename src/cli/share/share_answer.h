@@ -24,16 +24,13 @@ struct PendingSidecar {
   std::string name;
   std::string reason;
   bool is_final = false;  // This is true if waiting longer cannot help.
+  bool is_absent = false;
 };
 
 /// Returns the sidecars that have not applied revision `version` of the rule, except those known to lack the backend.
+/// They include the absent sidecars whose HAProxies may still be serving.
 [[nodiscard]] std::vector<PendingSidecar> pending_sidecars(const admin::ShareAnswer& answer, std::string_view backend,
                                                            std::uint64_t version);
-/// Adds to `pending` each sidecar in `earlier_pending` that gossip has since declared failed, and returns how many were
-/// added. A frozen or unreachable sidecar drops out of the responses within seconds. If we stopped counting it as
-/// pending, the command would wrongly report success.
-std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<PendingSidecar>& earlier_pending,
-                     const admin::ShareAnswer& answer);
 /// Returns "NAME: REASON".
 [[nodiscard]] std::string to_text(const PendingSidecar& sidecar);
 [[nodiscard]] std::vector<std::string> to_texts(const std::vector<PendingSidecar>& sidecars);

@@ -217,7 +217,8 @@ Outcome share_report(const admin::ShareAnswer& answer, const std::vector<Pending
     if (pending.empty() && !sidecar.error.empty()) add_note(told.notes, sidecar.name + ": " + sidecar.error);
   }
   for (const std::string& name : answer.lost) {
-    add_note(told.notes, "the sidecar " + name + " has failed; its HAProxy keeps its weights until it is back");
+    if (!pending.empty()) break;
+    add_note(told.notes, "the sidecar " + name + " is absent; its HAProxy keeps its weights until it is back");
   }
   std::vector<BackendSum> sums = newest_rules(answer);
   for (BackendSum& sum : sums) fill_sum(sum, answer, told.notes);

@@ -3,6 +3,7 @@
 #include <set>
 #include <string_view>
 
+#include "admin/haproxies.h"
 #include "base/time.h"
 
 namespace shoal::cli {
@@ -26,11 +27,28 @@ void add_failed_sidecars(const admin::ClusterReport& report, std::vector<admin::
   }
 }
 
+/// Returns the finding about an absent sidecar. If another sidecar has seen it fail, the finding names that witness.
+admin::Finding absence_in(const admin::ClusterReport& report, const std::string& name) {
+  std::string witness;
+  for (const admin::SidecarReport& sidecar : report.sidecars) {
+    for (const admin::FailedSidecar& failed : sidecar.failed_sidecars) {
+      if (failed.name == name && witness.empty()) witness = sidecar.name;
+    }
+  }
+  admin::Finding finding = admin::absence_finding({name, true, !witness.empty()});
+  finding.node = witness;
+  return finding;
+}
+
 }  // namespace
 
 std::size_t add_cluster_findings(const admin::ClusterReport& report, std::vector<admin::Finding>& out) {
   std::size_t answered = 0;
   for (const admin::SidecarReport& sidecar : report.sidecars) {
+    if (sidecar.is_absent) {
+      out.push_back(absence_in(report, sidecar.name));
+      continue;
+    }
     if (!sidecar.error.empty()) {
       out.push_back({sidecar.name, sidecar.error, kChecksSkipped, ""});
       continue;

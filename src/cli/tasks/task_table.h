@@ -29,6 +29,8 @@ struct ClusterSnapshot {
   std::vector<admin::SidecarServers> sidecars;
   // This records which sidecars lack which backends. Each entry is a key made by backend_at().
   std::set<std::string> absent_backends{};
+  // These sidecars are absent, and their HAProxies may still be serving. They have no entry in `sidecars`.
+  std::vector<std::string> absent_sidecars{};
 
   /// A server is listed once for each sidecar that has it.
   [[nodiscard]] std::vector<admin::Server> servers() const;

@@ -132,7 +132,12 @@ Result<cli::ClusterSnapshot> Client::cluster(Duration timeout) {
     return member.role() == MemberRole::kSidecar && member.port != 0;
   }));
   for (admin::SidecarServers& sidecar : sidecars.value()) cli::complete_servers(sidecar.servers, members.value());
-  return cli::ClusterSnapshot{std::move(members.value()), std::move(sidecars.value())};
+  cli::ClusterSnapshot cluster{std::move(members.value()), {}};
+  for (admin::SidecarServers& sidecar : sidecars.value()) {
+    sidecar.is_absent ? cluster.absent_sidecars.push_back(sidecar.name)
+                      : cluster.sidecars.push_back(std::move(sidecar));
+  }
+  return cluster;
 }
 
 Result<cli::ClusterSnapshot> Client::fresh_cluster(Duration timeout) {

@@ -4,6 +4,7 @@
 
 #include "admin/tokens.h"
 #include "base/safe_text.h"
+#include "cli/share/absent_sidecars.h"
 #include "cli/tasks/task_choice.h"
 #include "cli/tasks/task_names.h"
 
@@ -44,6 +45,18 @@ Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64
     if (sidecar.error_kind != ErrorKind::kDenied) return answer;
   }
   return client_.denial(std::string(admin::kNeedsOperatorsToken));
+}
+
+std::string ShareClient::await_all_sidecars() const {
+  cli::SidecarWait wait;
+  std::string unreached;
+  static_cast<void>(client_.poll({kForever, 50ms, 500ms}, [&] {
+    const Result<admin::ShareAnswer> answer = fetch();
+    if (!answer.ok()) return true;
+    unreached = cli::unreached_text(answer.value());
+    return wait.judge(client_.host.now(), answer.value()) != cli::SidecarWait::Verdict::kWait;
+  }));
+  return unreached;
 }
 
 std::string ShareClient::suggest_backend() const {

@@ -34,6 +34,9 @@ class ShareClient {
   /// explains why the task is not serving. Otherwise it is "; did you mean X?", or empty if no backend has a similar
   /// name.
   [[nodiscard]] std::string suggest_backend() const;
+  /// Waits briefly until every sidecar whose HAProxy may be serving responds. Returns "NAME: REASON" for those that do
+  /// not. The result is empty if all respond, or if the cluster cannot be asked.
+  [[nodiscard]] std::string await_all_sidecars() const;
 
  private:
   [[nodiscard]] Result<admin::ShareAnswer> ask(const admin::ShareRequest& wanted) const;
