@@ -21,7 +21,7 @@ struct ReachableTasks {
   std::vector<admin::Member> members;
   std::map<std::string, std::string> sockets;  // This maps each member's name to the control socket that reaches it.
   std::vector<admin::Server> servers;
-  bool has_sidecar = false;  // True if at least one sidecar returned its server list.
+  bool has_sidecar = false;  // True if a sidecar returned its server list, or is absent and will be waited for.
 };
 
 /// Finds this host's tasks when gossip is off. No member can relay requests in that case, so each task must be reached
@@ -69,7 +69,7 @@ std::optional<cli::Outcome> find_reachable(Client& client, std::string_view name
   // Ignore a failure here, because tasks must remain renewable while no sidecar responds.
   if (const auto cluster = client.at(out.socket).fresh_cluster(request::kRenew.timeout); cluster.ok()) {
     out.servers = cluster.value().servers();
-    out.has_sidecar = cli::has_answering_sidecar(cluster.value());
+    out.has_sidecar = cli::has_answering_sidecar(cluster.value()) || !cluster.value().absent_sidecars.empty();
   }
   cli::complete_servers(out.servers, out.members);
   return std::nullopt;

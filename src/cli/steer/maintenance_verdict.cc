@@ -58,7 +58,7 @@ SidecarResult result_of_proxy(const admin::MaintenanceRequest& request, const ad
 /// Returns nullopt if the command does not concern the sidecar.
 std::optional<SidecarResult> result_of(const admin::MaintenanceRequest& request, const admin::SidecarReport& sidecar,
                                        const std::vector<admin::SidecarServers>& lists) {
-  if (sidecar.is_absent) return SidecarResult{"absent", kExitFailed, sidecar.error};
+  if (sidecar.is_absent) return SidecarResult{"absent", kExitTemporary, sidecar.error};
   // A host that has been gone for hours is still listed as failed, and must not make every command fail.
   if (sidecar.error_kind == ErrorKind::kMemberFailed) return SidecarResult{"failed", 0, sidecar.error};
   if (sidecar.is_silent) return SidecarResult{"silent", kExitTemporary, sidecar.error};

@@ -297,8 +297,10 @@ TEST_CASE_FIXTURE(Site, "the old tasks stay while a sidecar may still need them"
       seen.shares.sidecars[0].backends[0].waits_for = has_switched() ? "x" : "";
     };
   }
-  SUBCASE("it has failed") {
-    meanwhile = [](DeploySnapshot& seen) { seen.shares.lost = {seen.cluster.members.emplace_back().name = "lost"}; };
+  SUBCASE("it has gone since the switch") {
+    meanwhile = [this](DeploySnapshot& seen) {
+      if (has_switched()) seen.shares.lost = {"lost"};
+    };
   }
   CHECK(deploy() == "unfinished");
   CHECK(steps.back() == "v=2 100%");

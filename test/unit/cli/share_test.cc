@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "answers.h"
+#include "cli/share/absent_sidecars.h"
 #include "cli/share/share_answer.h"
 #include "cli/share/share_change.h"
 #include "cli/share/share_report.h"
@@ -35,12 +36,22 @@ TEST_CASE("a sidecar is pending until it has applied the rule, and for good if i
   CHECK(why_no_rule(answer, "web").at(1) == "  a: it does not answer");
 }
 
-TEST_CASE("a pending sidecar stays pending when gossip gives up on it") {
-  admin::ShareAnswer answer;
-  answer.lost = {"a", "c"};
-  std::vector<PendingSidecar> pending;
-  REQUIRE(add_lost(pending, {{"a", "late"}, {"b", "late"}}, answer) == 1);
-  CHECK((pending[0].name == "a" && pending[0].is_final));
+TEST_CASE("an absent sidecar is pending, and a command waits for it only briefly") {
+  using Verdict = SidecarWait::Verdict;
+  admin::ShareAnswer answer = applied_share();
+  SidecarWait wait;
+  CHECK(wait.judge(Instant{1h}, answer) == Verdict::kProceed);
+  answer.lost = {"c"};
+  const auto pending = pending_sidecars(answer, "web", 7);
+  REQUIRE(pending.size() == 1);
+  CHECK((pending[0].name == "c" && pending[0].is_absent));
+  CHECK(wait.judge(Instant{2h}, answer) == Verdict::kWait);
+  CHECK(wait.judge(Instant{2h} + SidecarWait::kLimit, answer) == Verdict::kGiveUp);
+  answer.lost.clear();
+  answer.sidecars[0].error = "it does not answer";
+  CHECK(unreached_text(answer) == "a: it does not answer");
+  answer.sidecars[0].error_kind = ErrorKind::kTooOld;
+  CHECK(wait.judge(Instant{3h}, answer) == Verdict::kProceed);
 }
 
 TEST_CASE("a backend is unknown only if a sidecar has answered") {

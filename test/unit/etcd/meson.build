@@ -9,6 +9,7 @@ unit_etcd_sources = files(
   'departures_test.cc',
   'etcd_store_test.cc',
   'grpc_connection_test.cc',
+  'haproxy_lookup_test.cc',
   'key_table_test.cc',
   'lease_probe_test.cc',
   'login_test.cc',

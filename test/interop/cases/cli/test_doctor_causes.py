@@ -80,7 +80,7 @@ def test_a_task_without_its_sidecar_is_not_said_to_get_no_requests(scene):
     check(haproxy.in_rotation("a"), "HAProxy has lost its server")
     told, others = wait_for(task, "it sees no sidecar")
     check("HAProxy keeps its current servers" in told["matters"], f"the finding: {told}")
-    check(not others, f"more is said: {others}")
+    check([other["about"] for other in others] == ["proxy"], f"more is said than the sidecar's absence: {others}")
 
 
 @test(seconds=60)

@@ -198,7 +198,7 @@ def test_commands_from_another_machine_with_etcd_alone(scene):
     check("needs gossip" in ask("drain", "v1", code=64), "drain")
     check("etcd.password_file" in ask("share", "--etcd-user", "u", "--etcd-password-file", scene.path("none"), code=78),
           "a password that is not there")
-    lasting = {RULE, f"{BASE}remembered/{POOL}", f"{BASE}sidecar/proxy"}
+    lasting = {RULE, f"{BASE}remembered/{POOL}", f"{BASE}sidecar/proxy", *store.get(f"{BASE}haproxy/")}
     wait_until(lambda: set(store.get(BASE)) == lasting, 20, "only the rule is left", every=0.3)
     store.stop()
     check("nothing is listening there" in ask("share", POOL, "version=v2", "0%", code=69), "etcd is away")

@@ -62,9 +62,9 @@ def test_commands_with_etcd_alone_reach_all_sidecars(scene):
         check_fails(first, (*wait_for_v2, "1s"), "sidecar second: it does not answer")
         said = check_fails(old, ("share", POOL, "version=v2", "0%", "--timeout", "1s"), "second", "does not answer")
         wait_listed(cluster, "first")
-        # Once the frozen sidecar's lease has expired, commands must report the expiry instead of omitting that sidecar.
-        check("its lease in etcd has expired" in run(old, "share", POOL)[1], "the frozen sidecar is forgotten")
-        old.command("share", POOL, "version=v2", "0%")
+        # Once the frozen sidecar's lease has expired, commands must report that sidecar instead of omitting it.
+        check("the sidecar second is absent" in run(old, "share", POOL)[1], "the frozen sidecar is forgotten")
+        check_fails(old, ("share", POOL, "version=v2", "0%", "--timeout", "1s"), "shoal force-leave second")
     finally:
         second.signal(signal.SIGCONT)
     check("1 of 2" in said, said)

@@ -93,8 +93,7 @@ def test_a_maintenance_reaches_all_proxies_by_gossip(scene):
         said = "".join(command.communicate(timeout=50))
     finally:
         os.kill(frozen, signal.SIGCONT)
-    # Gossip may declare the frozen proxy failed while the command runs, and then it is only a warning.
-    check("not confirmed by second" in said and command.returncode == (0 if "warning" in said else 75), said)
+    check("not confirmed by second" in said and command.returncode == 75, said)
     check_page(first)
     second.wait_state(APP, "maintenance", 40)
 

@@ -142,8 +142,7 @@ def test_a_frozen_sidecar_fails_the_command_and_its_stale_rule_does_not_come_bac
     # Gossip declares the frozen sidecar failed while the command is waiting for it.
     check_fails(share(old, POOL, "--clear", "--timeout", "30s"), "1 of 2 sidecars", "frozen: it does not answer")
     haproxy.wait_in_rotation("old", "new")
-    again = share(old, POOL, "--clear")
-    check(again.returncode == 0 and "the sidecar frozen has failed" in again.stderr, f"{again}")
+    check_fails(share(old, POOL, "--clear"), "shoal force-leave frozen")
     frozen.signal(signal.SIGCONT)
     frozen.log.wait_for("share rule ended", 30)
     of_frozen.wait_in_rotation("old", "new")

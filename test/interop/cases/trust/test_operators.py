@@ -160,7 +160,7 @@ def test_an_operators_token_fails_over_and_the_tasks_hand_its_shares_to_proxies_
     os.kill(frozen, signal.SIGCONT)
     first.kill()
     second.wait_status("first", "failed", 30)
-    pipeline.run("share web version=v2 100%")
+    pipeline.run("share web version=v2 100%", 1, ["shoal force-leave first"])
     check(answering(second) == {"web-v2"}, "the second proxy has not applied the share")
 
     wait_heard(tasks[0], "version=v2 100%")
