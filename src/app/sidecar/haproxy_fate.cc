@@ -19,7 +19,7 @@ void HaproxyFate::start(const config::Haproxy& haproxy, const IpAddress& own_add
 void HaproxyFate::decide(const sidecar::Core& core) {
   using Fate = announce::HaproxyMark::Fate;
   if (mark_.fate != Fate::kManaged) return;
-  // A sidecar that has not reached HAProxy yet cannot rule out that it is serving.
+  // A sidecar that gets no response from HAProxy cannot rule out that it is serving.
   bool serves = !was_missed_;
   for (std::size_t i = 0; i < core.proxies(); ++i) {
     // If only an old process is left, HAProxy is either reloading or finishing its last requests. It is the latter if

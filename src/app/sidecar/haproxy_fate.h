@@ -15,6 +15,7 @@ class HaproxyFate {
   void start(const config::Haproxy& haproxy, const IpAddress& own_address);
   /// Records that a HAProxy has closed its socket, or that nobody listens there.
   void on_haproxy_missed() { was_missed_ = true; }
+  void on_haproxy_found() { was_missed_ = false; }
   /// Records that the sidecar's parent process is stopping HAProxy.
   void on_stop_by_parent() { is_stopped_by_parent_ = true; }
   /// Records that the sidecar has been told to stop, and waits for HAProxy to do so too.

@@ -601,7 +601,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   void note(const sidecar::Event& e) {
     using Kind = sidecar::EventKind;
     if (e.kind == Kind::kHaproxyUp || e.kind == Kind::kHaproxyReplaced) away_told_[e.proxy] = false;
-    if (e.kind == Kind::kHaproxyDown) fate_.on_haproxy_missed();
+    if (e.kind == Kind::kHaproxyUp || e.kind == Kind::kHaproxyReplaced) fate_.on_haproxy_found();
+    // A HAProxy that merely does not answer may still be serving.
+    const bool is_haproxys_end = e.loss != haproxy::Loss::kOther || stop_.is_asked();
+    if (e.kind == Kind::kHaproxyDown && is_haproxys_end) fate_.on_haproxy_missed();
     const bool is_own_reload = routing_ != nullptr && routing_->is_reloading();  // That is no cause for a warning.
     if (e.kind == Kind::kHaproxyReplaced && is_own_reload) return;
     if (e.kind == Kind::kHaproxyDown && !is_own_reload) tell_haproxy_away(e.proxy, e.text.view(), false, e.loss);

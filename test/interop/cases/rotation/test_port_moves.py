@@ -123,9 +123,7 @@ def test_a_task_moves_to_no_other_port_beside_a_released_sidecar(scene):
 
 
 def reload(task):
-    """Renews the worker as `systemctl reload` does. Returns the error message, or "" on success.
-
-    This form of the command does not need a running sidecar."""
+    """Renews the worker as `systemctl reload` does. Returns the error message, or "" on success."""
     done = subprocess.run([*task.inside, task.binary, "renew", "--reload", str(task.pid)], timeout=90, check=False,
                           capture_output=True, text=True)
     return f"{done.returncode}: {done.stdout}{done.stderr}" if done.returncode else ""
@@ -156,6 +154,8 @@ def test_a_task_keeps_its_port_when_the_sidecar_of_etcd_has_stopped(scene):
     check("no sidecar has confirmed" in (failure := reload(task)), f"the renewal says: {failure!r}")
     sidecar.kill()
     check_served([load], "v1")
+    check("shoal force-leave proxy" in (failure := reload(task)), f"the next renewal says: {failure!r}")
+    task.command("force-leave", "proxy")
     check_renews_on_the_same_port(scene, task, haproxy, ports)
 
 
