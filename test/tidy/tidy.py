@@ -55,7 +55,7 @@ APP_LAYERS = {  # Each may also include base, config, reactor, route, share and 
     "app/proxy": {"app/gossip", "app/control", "app/haproxy", "app/inspect", "proxy", "sidecar", "haproxy", "announce",
                   "admin", "certificates", "status", "tls"},
     "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "app/inspect", "app/proxy", "sidecar",
-                    "haproxy", "etcd", "admin", "gossip", "trust", "doctor", "status"},
+                    "haproxy", "etcd", "admin", "gossip", "trust", "doctor", "status", "announce"},
     "app/keeper": {"app/haproxy", "keeper", "task"},
     "app/cli": {"app/control", "app/gossip", "admin", "cli", "trust"},
     "app/doctor": {"app/cli", "app/haproxy", "app/inspect", "admin", "haproxy", "cli", "gossip", "doctor"},
