@@ -31,6 +31,7 @@
 #include "cli/deploy/start_watch.h"
 #include "cli/judge/change_judge.h"
 #include "cli/outcome.h"
+#include "cli/share/absent_sidecars.h"
 
 namespace shoal::cli {
 
@@ -129,6 +130,8 @@ class Deployment {
   DeployStep stop_new();
   DeployStep unpin();
 
+  /// Returns nullopt if every sidecar responds, and otherwise waits or ends the deployment.
+  std::optional<DeployStep> await_sidecars();
   DeployStep roll_back();
   DeployStep stage();
   DeployStep stage_first_version();
@@ -181,6 +184,7 @@ class Deployment {
   Instant entered_at_{};
   Instant holds_since_ = kNever;
   Instant told_at_{};
+  SidecarWait sidecar_wait_;
   std::optional<StartWatch> watch_;
   ChangeJudge judge_;
   bool is_on_probation_ = false;
