@@ -424,11 +424,14 @@ DeployStep Deployment::fail(const std::string& why) {
 /// run the user's command.
 DeployStep Deployment::stop_new() {
   enter(Phase::kStoppingNew);
+  // Healthy tasks that were merely too few stay on standby, and the same command can go on with them.
+  const auto is_kept = [](const DeployTask& task) { return task.is_new() && task.is_healthy; };
+  is_rejecting_ = has_amount(0) && !(keeps_healthy_ && count_where(tasks_, is_kept) > 0);
   // A HAProxy that has missed the switch back has no other servers in rotation.
   if (const std::string unreached = unreached_text(snapshot_.shares);
       !unreached.empty() && version_before_switch_ != 0) {
     end_.message += "; the new tasks keep running, because a HAProxy may still use them (" + unreached + ")";
-    return unpin();
+    return {.mark = rejection()};
   }
   DeployStep step{DeployStep::Kind::kStopTasks};
   end_.ends_command = true;
@@ -442,9 +445,6 @@ DeployStep Deployment::stop_new() {
       step.tasks.push_back(task.name);
     }
   }
-  // Healthy tasks that were merely too few stay on standby, and the same command can go on with them.
-  const auto is_kept = [](const DeployTask& task) { return task.is_new() && task.is_healthy; };
-  is_rejecting_ = has_amount(0) && !(keeps_healthy_ && count_where(tasks_, is_kept) > 0);
   step.mark = rejection();
   if (step.tasks.empty()) {
     step.kind = DeployStep::Kind::kWait;
