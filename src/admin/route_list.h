@@ -53,6 +53,7 @@ struct RouteClaim {
   // `refusal` explains why the route was denied. It is empty if the claim is still pending, or if the task is not
   // allowed to join its backend at all.
   std::string refusal;
+  std::optional<bool> is_deferred{};  // This is set if the task gets the route only when its version gets a share.
 };
 
 /// RouteLookup describes how one proxy would handle a request for a given host and path. It is the response to POST
@@ -93,6 +94,7 @@ void visit(V& v, RouteClaim& x) {
   v("backend", x.backend);
   v("address", x.address);
   v("refusal", x.refusal);
+  v("is_deferred", x.is_deferred);
 }
 
 template <typename V>

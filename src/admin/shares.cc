@@ -46,6 +46,8 @@ void visit(V& v, BackendShares& x) {
   v("algorithm", x.algorithm);
   v("has_cookie", x.has_cookie);
   v("is_in_maintenance", x.is_in_maintenance);
+  v("loosened", x.loosened);
+  v("tightened", x.tightened);
   v("is_counted", x.is_counted);
   v("counting_id", x.counting_id);
   v("sides", x.sides);

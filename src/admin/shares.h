@@ -90,6 +90,9 @@ struct BackendShares {
   // `rollout` is set only in GET /v1/shares, and only while the rollout command keeps polling.
   std::optional<RolloutProgress> rollout{};
   std::optional<bool> is_in_maintenance{};  // This is set only if it is true.
+  // These two name the routes whose `auth` or `allow` has changed under this rule, and are absent if there are none.
+  std::optional<std::string> loosened{};
+  std::optional<std::string> tightened{};
   // This has the problem and the fix of each warning. It is not serialized, so only the sidecar itself has it.
   std::vector<std::pair<std::string, std::string>> problems_and_fixes{};
 };

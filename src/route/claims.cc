@@ -135,6 +135,33 @@ bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims) {
   return claimed.options.is_protected() && claimed.options.protection() != claims.shared.protection();
 }
 
+Options stated_protection(const Options& options) {
+  Options out = options.protection();
+  for (const OptionSpec& option : option_table()) {
+    if (option.protects && options.value_of(option.name) == kOff) out.put(option.name, {std::string(kOff)});
+  }
+  return out;
+}
+
+std::string protection_signature(const Claims& claims) {
+  const Options shared = stated_protection(claims.shared);
+  bool is_protected = shared.is_protected();
+  bool is_uniform = true;
+  std::set<std::string> lines;
+  for (const ClaimedRoute& claimed : claims.routes) {
+    if (claimed.options.is_on(kRedirectTo)) continue;
+    const Options own = stated_protection(claimed.options);
+    is_protected = is_protected || own.is_protected();
+    is_uniform = is_uniform && own == shared;
+    lines.insert("\n" + claimed.route + " " + own.text());
+  }
+  if (!is_protected) return {};
+  // A protection that all routes share covers the whole backend, so it does not matter which routes those are.
+  std::string out = shared.text();
+  for (const std::string& line : lines) out += is_uniform ? "" : line;
+  return out;
+}
+
 Claims claims_of(const Declaration& declaration) {
   std::vector<std::string_view> words;
   for (std::string_view rest = declaration.routes, word; !(word = take_word(rest)).empty();) words.push_back(word);

@@ -32,6 +32,10 @@ struct Claims {
 /// Returns true if the route has a protection that the service's other routes lack. Until such a route is granted, a
 /// wider route of the same task would get its requests without that protection.
 [[nodiscard]] bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims);
+/// Returns a text that is equal for two tasks only if they need the same protection, and empty if the task needs none.
+[[nodiscard]] std::string protection_signature(const Claims& claims);
+/// Returns the options that decide a route's protection, including those with the value "off".
+[[nodiscard]] Options stated_protection(const Options& options);
 /// Appends to `out` the route that a user has written as `text`, narrowed by the options match and match_header,
 /// followed by the routes that redirect to it. Returns an error message, or an empty string on success.
 [[nodiscard]] std::string add_claims(std::string_view text, const Options& options, std::vector<ClaimedRoute>& out);

@@ -28,6 +28,16 @@ void DemandIndex::add(const Claims& claims, bool has_routes) {
   }
 }
 
+void DemandIndex::add_protection(const Claims& claims) {
+  Claims reduced{{}, stated_protection(claims.shared)};
+  for (const ClaimedRoute& claimed : claims.routes) {
+    if (!is_served(claimed)) continue;
+    if (!by_route_.contains(claimed.route)) only_protected_.insert(claimed.route);
+    reduced.routes.push_back({claimed.route, stated_protection(claimed.options)});
+  }
+  add(reduced, true);
+}
+
 void DemandIndex::add_spread(std::string_view path, const Options& options, const Claims& claims) {
   if (options.pairs().empty()) return;
   Spread& spread = by_path_[std::string(path)].try_emplace(options.text(), Spread{options}).first->second;
@@ -39,7 +49,8 @@ void DemandIndex::add_spread(std::string_view path, const Options& options, cons
 
 Options DemandIndex::oldest_for(std::string_view route) const {
   const auto claimed = by_route_.find(route);
-  return claimed != by_route_.end() ? claimed->second.front() : without_routes_.value_or(Options());
+  const bool is_claimed = claimed != by_route_.end() && !only_protected_.contains(route);
+  return is_claimed ? claimed->second.front() : without_routes_.value_or(Options());
 }
 
 void DemandIndex::tighten(std::string_view route, Options& options) const {

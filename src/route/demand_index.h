@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,8 @@ class DemandIndex {
  public:
   /// Adds what one declaration claims. Add the oldest declaration first.
   void add(const Claims& claims, bool has_routes);
+  /// Adds only the protection of a declaration. Call this after all calls of add().
+  void add_protection(const Claims& claims);
 
   /// Returns what the oldest demand asks for a route that the settings assign to the backend.
   [[nodiscard]] Options oldest_for(std::string_view route) const;
@@ -39,6 +42,8 @@ class DemandIndex {
 
   // The options of the oldest claim come first.
   std::map<std::string, std::vector<Options>, std::less<>> by_route_;
+  // These routes are claimed only by declarations of which nothing but the protection applies.
+  std::set<std::string, std::less<>> only_protected_;
   // A spread applies to the routes under the path that is its first key, on any host. The second key is its options.
   std::map<std::string, std::map<std::string, Spread>, std::less<>> by_path_;
   std::optional<Options> without_routes_;  // These are the options of the oldest demand that has no routes.

@@ -1,6 +1,7 @@
 #include "route/route_map.h"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -44,8 +45,12 @@ std::string map_preamble(std::string_view format) {
 
 /// Formats a demand as one line. A comma ends the routes, so that an empty list still takes up one field.
 std::string demand_line(const Demands::Saved& demand) {
-  const auto& [backend, declaration] = demand;
-  return backend + " " + percent_encoded(declaration.routes, "-._~/*") + ", " + declaration.options.text() + "\n";
+  std::string out = demand.backend + " " + percent_encoded(demand.declaration.routes, "-._~/*") + ",";
+  if (!demand.version.empty()) {
+    out += percent_encoded(demand.version, "-._~=") + "," + std::to_string(demand.since) + ",";
+    out.append(1, static_cast<char>(demand.scope)).append(",");
+  }
+  return out + " " + demand.declaration.options.text() + "\n";
 }
 
 std::optional<Demands::Saved> parse_demand_line(std::string_view line) {
@@ -54,7 +59,14 @@ std::optional<Demands::Saved> parse_demand_line(std::string_view line) {
   const std::optional<std::string> routes =
       encoded.ends_with(',') ? percent_decoded(take_until(encoded, ',')) : std::nullopt;
   if (!is_backend_name(backend) || !routes) return std::nullopt;
-  return Demands::Saved(backend, Declaration{*routes, Options::from_text(line)});
+  Demands::Saved out{std::string(backend), Declaration{*routes, Options::from_text(line)}};
+  out.version = percent_decoded(take_until(encoded, ',')).value_or("");
+  const std::string_view since = take_until(encoded, ',');
+  std::from_chars(since.data(), since.data() + since.size(), out.since);
+  for (const Demands::Scope scope : {Demands::Scope::kKept, Demands::Scope::kStandIn}) {
+    if (!out.version.empty() && encoded.starts_with(static_cast<char>(scope))) out.scope = scope;
+  }
+  return out;
 }
 
 /// Records that lines are lost after the entries read so far, and drops the entries that could match the requests of a
@@ -96,7 +108,7 @@ std::string map_file_text(const MapEntries& entries, const RouteTable& table, co
   bool has_protection = false;
   for (const Demands::Saved& demand : demands.saved()) {
     body.append(kDemandMark).append(demand_line(demand));
-    has_protection = has_protection || demand.second.is_protected();
+    has_protection = has_protection || demand.declaration.is_protected();
   }
   for (const auto& [route, row] : table.rows()) {
     body.append(kEntryMark).append(entry_line(route, row.entry));

@@ -16,6 +16,11 @@ bool grants(const Router::Grant& verdict, std::string_view route) {
   return std::find(verdict.granted.begin(), verdict.granted.end(), route) != verdict.granted.end();
 }
 
+/// Returns true if the task, once it is ready, ends the demands of the tasks that have left a backend without a rule.
+bool is_plain_successor(const Router::Task& task) {
+  return task.is_ready && task.role == Role::kChosen && task.version.empty();
+}
+
 }  // namespace
 
 void Router::set_rules(Rules rules) {
@@ -61,8 +66,10 @@ const Router::Grant& Router::set_task(std::int64_t now_ms, TaskId id, Task task)
   if (!is_new && claimant.task == task) return claimant.verdict;
   if (claimant.task.backend != task.backend) leave_backend(id, claimant);
   if (const auto backend = backends_.find(task.backend); backend != backends_.end()) backend->second.disputes.clear();
+  has_news_ = has_news_ || claimant.task.role != task.role;
   claimant.task = std::move(task);
   claimant.claims = claims_of(claimant.task.declaration);
+  claimant.signature = claimant.task.declaration.is_protected() ? protection_signature(claimant.claims) : "";
   store(now_ms, id, claimant, judge(now_ms, id, claimant));
   return claimant.verdict;
 }
@@ -90,15 +97,15 @@ void Router::leave_backend(TaskId id, Claimant& claimant) {
 }
 
 void Router::uncount(const Task& task) {
-  backends_.find(task.backend)->second.ready_tasks -= task.is_ready ? 1 : 0;
-  demands_.release(task.backend, task.declaration);
+  backends_.find(task.backend)->second.ready_tasks -= is_plain_successor(task) ? 1 : 0;
+  if (may_serve(task.role)) demands_.release(demand_of(task));
 }
 
 void Router::retire_demands(const std::string& backend) {
   const auto known = backends_.find(backend);
   const bool has_successor = known != backends_.end() && known->second.ready_tasks > 0;
   const bool is_routed = table_.is_owner(backend) || fixed_backends_.contains(backend);
-  if ((has_successor || !is_routed) && demands_.retire(backend, knowledge_.has_all_tasks)) ++rule_changes_;
+  if ((has_successor || !is_routed) && demands_.retire(backend, knowledge_.has_all_tasks, !is_routed)) ++rule_changes_;
 }
 
 void Router::retire_all_demands() {
@@ -113,16 +120,17 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
   } else if (claimant.counted != task) {
     Backend& backend = backends_.try_emplace(task.backend, Backend{{}, now_ms}).first->second;
     backend.tasks.insert(id);
-    backend.ready_tasks += task.is_ready ? 1 : 0;
-    if (demands_.add(task.backend, task.declaration, changes() + 1)) ++rule_changes_;
+    backend.ready_tasks += is_plain_successor(task) ? 1 : 0;
+    if (claimant.counted) carry_demand_over(*claimant.counted, task);
+    if (may_serve(task.role) && demands_.add(demand_of(task), changes() + 1)) ++rule_changes_;
     if (const std::optional<Task> before = std::exchange(claimant.counted, task)) uncount(*before);
     retire_demands(task.backend);
   }
   if (verdict.is_admitted && task.declaration.is_protected()) {
-    verdict.protected_from =
-        was_counted ? claimant.verdict.protected_from : demands_.first_change(task.backend, task.declaration);
+    verdict.protected_from = was_counted ? claimant.verdict.protected_from : demands_.first_change(demand_of(task));
   }
-  if (verdict.waits || verdict.has_pending_options || !verdict.refusal.empty()) {
+  note_added_routes(claimant, verdict);
+  if (verdict.waits || verdict.has_pending_options || !verdict.refusal.empty() || !verdict.deferred.empty()) {
     unsettled_.insert(id);
   } else {
     unsettled_.erase(id);
@@ -138,7 +146,11 @@ bool Router::is_allowed(std::string_view route) const {
 
 bool Router::is_claimed(std::string_view route, const Backend& backend) const {
   return std::any_of(backend.tasks.begin(), backend.tasks.end(),
-                     [&](TaskId id) { return grants(*verdict(id), route); });
+                     [&](TaskId id) { return upholds(tasks_.find(id)->second, route); });
+}
+
+bool Router::upholds(const Claimant& claimant, std::string_view route) const {
+  return grants(claimant.verdict, route) && (claimant.task.role != Role::kRolledBack || may_get_requests(claimant));
 }
 
 bool Router::is_left_over(std::string_view route) const {
@@ -214,11 +226,15 @@ bool Router::may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) con
   return !knows_tasks_of(entry) || (named != new_owners_ms_.end() && now_ms - named->second < kNewOwnerWaitMs);
 }
 
-bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) {
+bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry, const Task& asker) {
   const std::string_view pairs = entry.target.options.pairs();
   // A task that we have not discovered yet may have declared the entry's NAME=VALUE options, so keep them. An entry
   // without such options gets no such protection, because a proxy that runs an older shoal may just have dropped them.
-  if (!pairs.empty() && may_have_unknown_tasks(now_ms, entry)) return true;
+  // A command that is newer than the entry need not wait for that. An entry that is newer than our rule may come from a
+  // proxy that has a newer rule.
+  const bool is_commanded = asker.revision > static_cast<std::uint64_t>(entry.version);
+  const bool may_be_wanted = !pairs.empty() || !asker.version.empty();
+  if (may_be_wanted && !is_commanded && may_have_unknown_tasks(now_ms, entry)) return true;
   const auto backend = backends_.find(entry.target.backend);
   if (backend == backends_.end()) return false;
   const auto declares_them = [&](TaskId id) {
@@ -227,7 +243,7 @@ bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, c
     const Claims& claims = claimant.claims;
     const bool is_declared = route == kAnyHost ? claims.shared.pairs() == pairs
                                                : std::any_of(claims.routes.begin(), claims.routes.end(), is_same);
-    return is_declared && grants(claimant.verdict, route);
+    return is_declared && claimant.task.role == Role::kChosen && grants(claimant.verdict, route);
   };
   std::optional<TaskId>& witness = backend->second.disputes[route].witness;
   if (witness && declares_them(*witness)) return true;
@@ -241,7 +257,8 @@ bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, co
   const auto& [route, wanted] = claimed;
   const Entry* const entry = table_.find(route);
   if (entry == nullptr || entry->target.options.pairs() == wanted.pairs() || rules_.fixed.contains(route)) return true;
-  if (!task.is_ready || !knowledge_.has_peers_routes || are_options_wanted(now_ms, route, *entry)) return false;
+  if (task.role != Role::kChosen) return true;
+  if (!task.is_ready || !knowledge_.has_peers_routes || are_options_wanted(now_ms, route, *entry, task)) return false;
   // Proxies that see different tasks could overwrite each other's options forever. To break the tie, a proxy that has
   // already rewritten the options once gives way to options that sort after its own.
   if (const auto backend = backends_.find(task.backend); backend != backends_.end()) {
@@ -265,6 +282,11 @@ std::string Router::objection_to_task(const Claimant& claimant) const {
     return "the route options auth and allow need `shoal proxy`, and a HAProxy with Lua; this HAProxy would serve the "
            "task without them";
   }
+  // Under a rule other versions may be serving, so a task that would close their routes stays out instead.
+  if (!task.version.empty() && !demands_.applies(task.backend, claimant.signature)) {
+    const std::string unknown = unknown_auth_of(claimant);
+    if (!unknown.empty()) return unknown + "; the task gets no requests until you correct or define the name";
+  }
   return claimant.claims.option_fault;
 }
 
@@ -278,11 +300,7 @@ std::string Router::unknown_auth_of(const Claimant& claimant) const {
       for (const std::string& one : rules_.auth_names) {
         if (defined.size() < kNamesShownSize) defined.append(defined.empty() ? ", which has " : ", ").append(one);
       }
-      return std::string("auth=")
-          .append(name)
-          .append(" is not in the proxy's setting proxy.auth")
-          .append(defined)
-          .append("; the route answers 503 until you correct or define the name");
+      return std::string("auth=").append(name).append(" is not in the proxy's setting proxy.auth").append(defined);
     }
     return {};
   };
@@ -305,6 +323,7 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
     routes.push_back({std::string(kAnyHost), claimant.claims.shared});
   }
   const auto target_of = [&task](const ClaimedRoute& one) { return target_for(one.route, task.backend, one.options); };
+  const bool is_routed = table_.is_owner(task.backend) || fixed_backends_.contains(task.backend);
   bool is_barred = false;
   for (const ClaimedRoute& claimed : routes) {
     const Claim claim = weigh(now_ms, id, claimed.route, target_of(claimed));
@@ -322,8 +341,15 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
     // Normally only a ready task gets a new route. But a task becomes ready only after it is admitted, and it is
     // admitted only with its protected routes, so those are granted at once.
     const bool is_essential = has_own_protection(claimed, claimant.claims);
-    const bool takes_it = claim.outcome == Outcome::kFree && (task.is_ready || is_essential) && !is_barred;
+    const bool is_deferred = claim.outcome == Outcome::kFree && defers(claimant, is_essential, is_routed);
+    if (is_deferred && task.role != Role::kUndecided) {
+      out.deferred.push_back(claimed.route);
+      continue;
+    }
+    const bool takes_it =
+        claim.outcome == Outcome::kFree && (task.is_ready || is_essential) && !is_barred && !is_deferred;
     if (takes_it) write(now_ms, claimed.route, target_of(claimed));
+    if (takes_it) note_added_route(claimed.route, task);
     if (takes_it || claim.outcome == Outcome::kHeld) {
       out.granted.push_back(claimed.route);
       if (!is_barred && !settle_options(now_ms, claimed, task)) out.has_pending_options = true;
@@ -333,13 +359,17 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
       out.refusal = claim.refusal;
     }
   }
-  out.is_admitted = !is_barred && (out.refusal.empty() || out.waits || !out.granted.empty());
+  out.is_admitted = !is_barred && (out.refusal.empty() || out.waits || !out.granted.empty() || !out.deferred.empty());
   for (const ClaimedRoute& claimed : routes) {
-    if (has_own_protection(claimed, claimant.claims) && !grants(out, claimed.route)) out.is_admitted = false;
+    const bool is_deferred = std::find(out.deferred.begin(), out.deferred.end(), claimed.route) != out.deferred.end();
+    if (has_own_protection(claimed, claimant.claims) && !grants(out, claimed.route) && !is_deferred) {
+      out.is_admitted = false;
+    }
   }
   if (out.refusal.empty()) {
     out.refusal = unknown_auth_of(claimant);
     out.is_closed = !out.refusal.empty();
+    if (out.is_closed) out.refusal += "; the route answers 503 until you correct or define the name";
   }
   return out;
 }
@@ -419,8 +449,8 @@ Router::Objection Router::objection_to_removal(std::string_view route) const {
     if (in_force().contains(route)) return needed("keeps a wildcard route's protection, and ends with that route");
     return {about_route(route, "does not exist; `shoal routes` lists all")};
   }
-  const auto claims = std::count_if(tasks_.begin(), tasks_.end(),
-                                    [route](const auto& task) { return grants(task.second.verdict, route); });
+  const auto claims =
+      std::count_if(tasks_.begin(), tasks_.end(), [&](const auto& task) { return upholds(task.second, route); });
   if (claims > 0) return needed("is claimed by " + std::to_string(claims) + " of the running tasks; stop them first");
   for (const TaskId id : unsettled_) {
     const Claimant& claimant = tasks_.find(id)->second;

@@ -16,6 +16,9 @@
 // an option on which all tasks must agree, such as stripping the path prefix: a task that differs there gets none.
 // Protections and limits do not wait for the old tasks. The strictest value applies at once (see demands.h).
 //
+// If the backend has a rule, all of that holds only for the tasks of the chosen versions (choice.h). A task on standby
+// changes no option, and gets its new routes only when its version is chosen.
+//
 // During a network partition, two proxies may grant one route to different backends. Afterwards the newer entry
 // normally wins. But if a proxy knows that the earlier owner had tasks the whole time, it reissues the earlier entry
 // with a higher version, and all proxies adopt that entry. A removal made during the partition is undone in the same
@@ -57,6 +60,9 @@ class Router {
     std::string backend;
     Declaration declaration;
     bool is_ready = false;  // True if the task can serve requests. Only a ready task acquires new routes.
+    Role role = Role::kChosen;
+    std::string version{};       // This is empty if the backend has no rule.
+    std::uint64_t revision = 0;  // This is Choice::revision.
     friend bool operator==(const Task&, const Task&) = default;
   };
   struct Grant {
@@ -71,6 +77,7 @@ class Router {
     // This is the value of changes() from which in_force() has the protection that the task demands. The task must get
     // no requests until HAProxy has those routes.
     std::uint64_t protected_from = 0;
+    std::vector<std::string> deferred{};  // These routes are free, and are granted when the task's version is chosen.
     friend bool operator==(const Grant&, const Grant&) = default;
   };
   /// An objection says why a route cannot be removed.
@@ -121,6 +128,21 @@ class Router {
   /// Returns the message if the backend is in maintenance.
   [[nodiscard]] std::optional<std::string> maintenance_of(std::string_view backend) const;
 
+  /// Returns, for each backend that needs follow(), the versions about which its Choice must tell.
+  [[nodiscard]] std::map<std::string, Choice::Versions, std::less<>> versions() const;
+  /// Lets the demands of versions that are not chosen end, and takes back the routes that they have cut out of their
+  /// backend's other routes. REQUIRES: the roles of the backend's tasks agree with `choice`.
+  void follow(std::int64_t now_ms, const std::string& backend, const Choice& choice);
+  /// Lifts the protections that are ending. REQUIRES: no task that needs one of them can get a request.
+  void end_demands(std::string_view backend);
+  /// Returns the value of changes() from which in_force() has the protection that a known task needs. Returns nullopt
+  /// if that protection does not apply, or is ending.
+  [[nodiscard]] std::optional<std::uint64_t> protected_from(TaskId id) const;
+  /// Returns the route that gets the requests of `route` in its absence, or an empty string.
+  [[nodiscard]] std::string route_below(const std::string& route) const;
+  /// Returns the routes that ready tasks on standby will get when their version is chosen.
+  [[nodiscard]] std::set<std::string> deferred_routes() const;
+
   /// Re-evaluates the claims whose outcome may have changed. Returns the tasks whose verdict did change.
   [[nodiscard]] std::vector<TaskId> review(std::int64_t now_ms);
   /// Returns true if review() should be called. Returns false until `has_peers_routes` is set, to avoid repeated
@@ -133,6 +155,8 @@ class Router {
 
   /// Returns null for an unknown task.
   [[nodiscard]] const Grant* verdict(TaskId id) const;
+  /// Returns null for an unknown task.
+  [[nodiscard]] const Task* task(TaskId id) const;
   /// Returns the task if it is known and may receive its backend's requests, and null otherwise.
   [[nodiscard]] const Task* admitted_task(TaskId id) const;
   /// Returns the routes that HAProxy should have. Their options are valid, and none of them has the value kOff.
@@ -147,6 +171,7 @@ class Router {
   [[nodiscard]] bool loses_lines(std::string_view from, std::string_view to) const;
   [[nodiscard]] const RouteTable& table() const { return table_; }
   [[nodiscard]] const Demands& demands() const { return demands_; }
+  [[nodiscard]] const Knowledge& knowledge() const { return knowledge_; }
   [[nodiscard]] const Rules& rules() const { return rules_; }
 
  private:
@@ -156,6 +181,13 @@ class Router {
     Grant verdict;
     // While the task is admitted, this is the version of it that `backends_` and `demands_` count.
     std::optional<Task> counted{};
+    std::string signature{};  // This is the protection_signature() of `claims`.
+  };
+  /// An Addition records which version has brought a route, so that a rollback can take it back.
+  struct Addition {
+    std::string backend;
+    std::string version;
+    bool was_chosen = false;
   };
   /// An OptionDispute tracks a route whose current options differ from those that one of its tasks declares.
   struct OptionDispute {
@@ -166,7 +198,7 @@ class Router {
   struct Backend {
     std::set<TaskId> tasks;
     std::int64_t has_tasks_since_ms = 0;
-    std::size_t ready_tasks = 0;
+    std::size_t ready_tasks = 0;  // This counts only tasks that are chosen for lack of a rule.
     // The key is the route. The map is cleared whenever the backend's tasks change.
     std::map<std::string, OptionDispute> disputes{};
   };
@@ -183,7 +215,9 @@ class Router {
   [[nodiscard]] bool knows_tasks_of(const Entry& entry) const {
     return knowledge_.has_all_tasks || entry.since_ms >= knowledge_.started_ms;
   }
+  /// The claims of tasks that are rolled back do not count.
   [[nodiscard]] bool is_claimed(std::string_view route, const Backend& backend) const;
+  [[nodiscard]] bool upholds(const Claimant& claimant, std::string_view route) const;
   /// Returns the name of the backend whose custom lines the route would lose by moving to `backend`, or an empty string
   /// if the move is safe.
   [[nodiscard]] std::string guard_of(const std::string& route, const std::string& backend) const;
@@ -192,7 +226,8 @@ class Router {
   /// yet, so the call must be retried.
   [[nodiscard]] bool settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, const Task& task);
   /// Returns true if the route's backend has, or may have, a task that declares the entry's options.
-  [[nodiscard]] bool are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry);
+  [[nodiscard]] bool are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry,
+                                        const Task& asker);
   [[nodiscard]] bool may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const;
   [[nodiscard]] bool has_too_many_header_routes(const std::string& route) const;
   /// Returns why the task may not join its backend, whatever routes it claims, or an empty string.
@@ -213,6 +248,21 @@ class Router {
   [[nodiscard]] std::string heir_of(std::string_view route, const Entry& entry) const;
   void write(std::int64_t now_ms, std::string_view route, const Target& target);
 
+  // The next methods are in router_versions.cc.
+  [[nodiscard]] static Demands::Saved demand_of(const Task& task);
+  /// Tells `demands_` of a change in the rule that has turned `before` into `task`.
+  void carry_demand_over(const Task& before, const Task& task);
+  /// Returns true if the task is in use, or if its protection applies so that a client with a cookie can reach it.
+  [[nodiscard]] bool may_get_requests(const Claimant& claimant) const;
+  /// Returns true if the task must leave a free route alone for now.
+  [[nodiscard]] bool defers(const Claimant& claimant, bool is_essential, bool is_routed) const;
+  void note_added_routes(const Claimant& claimant, const Grant& verdict);
+  void note_added_route(const std::string& route, const Task& task);
+  /// Removes the route if the version that added it is given up, and its requests then stay in the same backend.
+  /// Returns true if the addition can be forgotten.
+  [[nodiscard]] bool settle_addition(std::int64_t now_ms, const std::string& route, Addition& addition,
+                                     const Backend& backend, const Choice& choice);
+
   Rules rules_;
   BackendLines lines_;
   Knowledge knowledge_;
@@ -224,7 +274,8 @@ class Router {
   std::set<TaskId> unsettled_;  // These tasks have a refused or undecided claim, or options that are not applied yet.
   // Records, for each backend, when a peer last reported it as the owner of a route.
   std::map<std::string, std::int64_t, std::less<>> new_owners_ms_;
-  std::uint64_t rule_changes_ = 0;  // This counts the changes of rules_ and demands_.
+  std::map<std::string, Addition> added_;  // The key is the route.
+  std::uint64_t rule_changes_ = 0;         // This counts the changes of rules_ and demands_.
   bool has_news_ = false;
   bool must_review_all_ = false;
 };

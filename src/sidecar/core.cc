@@ -215,6 +215,7 @@ void Core::judge_routes(TaskRecord& record) {
   const bool is_allowed = objection(record, options_.policy) == Objection::kNone;
   const bool is_ready = record.announcement->state == announce::TaskState::kReady && candidate(record).is_verified;
   record.is_unrouted = !shared_.routes->admits(record, is_allowed, is_ready) && is_allowed;
+  record.is_withheld = shared_.routes->withholds(record);
 }
 
 void Core::on_routes_changed(Instant now, std::span<const std::uint32_t> records, Outbox& out) {
@@ -260,6 +261,7 @@ bool Core::is_kept(const TaskRecord& record) const {
 
 bool Core::is_for_last_pool(const TaskRecord& record) const {
   if (!record.announcement.exists() || registry_.claim_of(record).needs_proof(shared_.now)) return false;
+  if (record.is_withheld) return false;
   const Candidate task = candidate(record);
   if (wants_server(task)) return task.intent == Intent::kServe && task.suspicion == Suspicion::kNone;
   return record.announcement->state == announce::TaskState::kReady && is_kept(record);

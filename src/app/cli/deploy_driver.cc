@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "app/cli/client/local_tasks.h"
+#include "app/cli/deploy_routes.h"
 #include "app/cli/rollout_check.h"
 #include "app/cli/rollout_driver.h"
 #include "app/cli/share_driver.h"
@@ -52,6 +53,7 @@ class DeployDriver {
       : options_(options), client_(client), deployment_(options, reactor::wall_clock_ms()) {}
 
   cli::Outcome run() {
+    if (!options_.rolls_back) note_first_routes(client_, routes_);
     for (DoublingWait wait(kDeployPauseFirst, kDeployPauseMost);;) {
       client_.host.pause(wait.take());
       // Check whether the user's command has exited before querying the cluster, so that the snapshot includes the
@@ -65,6 +67,7 @@ class DeployDriver {
         tell({"note", "no sidecar has the backend " + options_.backend + " yet" +
                           ShareClient(client_, options_.backend).suggest_backend()});
       }
+      for (const std::string& note : routes_.on_snapshot(client_.host.now(), seen.value())) pass_on({"note", note});
       const cli::DeployStep step = deployment_.next(client_.host.now());
       for (const cli::DeployNews& news : deployment_.take_news()) pass_on(news);
       if (step.kind == Kind::kEnd) return finish(deployment_.end());
@@ -230,6 +233,9 @@ class DeployDriver {
 
   cli::Outcome finish(const cli::DeployEnd& end) {
     if (end.ends_command) end_command();
+    if (end.result == "failed") {
+      for (std::string& note : remove_added_routes(client_, routes_)) tell({"note", std::move(note)});
+    }
     forward_output();
     if (!command_.take_exit() && command_.pid() != 0) {
       tell({"note", "the command keeps running as process " + std::to_string(command_.pid())});
@@ -291,6 +297,7 @@ class DeployDriver {
   Client& client_;
   const Instant began_at_ = client_.host.now();
   cli::Deployment deployment_;
+  cli::RouteWatch routes_{options_};
   reactor::DetachedProcess command_;
   cli::DeploySnapshot last_;
   std::vector<admin::Member> members_;     // This is the member list of the shoal that we query.

@@ -3,6 +3,7 @@ app_cli_sources = files(
   'certificates_driver.cc',
   'confirmation.cc',
   'deploy_driver.cc',
+  'deploy_routes.cc',
   'ejection_report.cc',
   'host_status.cc',
   'maintenance_driver.cc',

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/safe_text.h"
+#include "cli/share/protection_notes.h"
 #include "cli/share/share_answer.h"
 #include "cli/share/share_report.h"
 #include "config/text.h"
@@ -41,6 +42,7 @@ cli::Outcome await_rule(const cli::ShareOptions& command, bool json, Client& cli
                               (answer.rule.empty() ? "cleared" : config::in_quotes(plain_text(answer.rule))));
   }
   cli::Outcome out = cli::share_report(answer, pending, json);
+  for (const std::string& note : cli::protection_notes(answer, command.backend)) out.errors.push_back("note: " + note);
   if (answer.sidecars.empty() && !rule.empty()) {
     out.exit_code = 1;
     out.errors.push_back("no sidecar is left to apply it; " + stays);

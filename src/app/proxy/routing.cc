@@ -46,6 +46,7 @@ Result<void> Routing::open() {
 }
 
 void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteService::TellCore tell_core) {
+  writer_ = &writer;
   if (config_.proxy.is_on) reloads_ = std::make_unique<ProxyReloads>(loop_, config_, log_, core, writer);
   route_service_ =
       std::make_unique<RouteService>(loop_, config_, log_, core, router_, reloads_.get(), std::move(tell_core));
@@ -90,7 +91,7 @@ void Routing::on_announcement(std::string_view node, Bytes payload) {
 void Routing::poll(bool awaits_etcd) {
   if (is_closed_) return;
   if (reloads_ != nullptr && reloads_->has_loaded_lines()) tables_.set_loaded_lines(reloads_->lines());
-  route_service_->poll(awaits_etcd || peers_.is_catching_up());
+  route_service_->poll(awaits_etcd || peers_.is_catching_up(), writer_->servers());
   if (gossip_.is_on()) peers_.poll();
   if (reloads_ == nullptr) return;
   reloads_->poll();
@@ -129,6 +130,10 @@ std::set<std::string> Routing::served_hosts(bool needs_https) const {
     const std::string_view host = route::certificate_host_of(route);
     const bool is_served = config_.proxy.routes.contains(route) || router_.tasks_of(target.backend) > 0;
     if (is_served && !host.empty() && !(needs_https && target.options.is_on(route::kPlainHttp))) hosts.emplace(host);
+  }
+  // A version on standby needs its certificates at the moment of the switch.
+  for (const std::string& route : needs_https ? std::set<std::string>() : router_.deferred_routes()) {
+    if (const std::string_view host = route::certificate_host_of(route); !host.empty()) hosts.emplace(host);
   }
   return hosts;
 }
@@ -223,6 +228,7 @@ std::string Routing::grant_wish(const admin::MaintenanceRequest& request, std::s
 void Routing::amend(std::vector<admin::Server>& servers) const { status::note_maintenance(router_, servers); }
 
 void Routing::amend(admin::BackendShares& shares) const {
+  route_service_->amend(shares);
   if (status::shows_maintenance_page(router_, shares.backend)) shares.is_in_maintenance = true;
   if (reloads_ == nullptr || !shares.has_cookie) return;
   // Each generated backend has a `cookie` line, but HAProxy applies it only to routes with the option sticky.
@@ -252,6 +258,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   const admin::RouteList all = list_states();
   status::add_route_findings(all, proxy::own_sections(config_.proxy.lines, "backend"), out);
   status::add_exemption_findings(router_, out);
+  status::add_kept_protection_findings(router_, out);
   if (reloads_ != nullptr) status::add_lockout_findings(all, router_, reloads_->inputs().auth, out);
   if (auth_ != nullptr) auth_->find_trouble(out);
   if (passwords_ != nullptr) passwords_->find_trouble(out);

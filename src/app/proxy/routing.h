@@ -84,6 +84,7 @@ class Routing final : public RouteOwner {
   const config::Config& config_;
   Log& log_;
   GossipDriver& gossip_;
+  const ConfigWriter* writer_ = nullptr;
   route::Router router_;
   RoutePeers peers_;
   proxy::BackendTables tables_{config_, log_, router_};

@@ -231,6 +231,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     routing_->start(*core_, config_writer_, [this](std::span<const std::uint32_t> records) {
       tell_core([&](auto& core, Instant now, auto& out) { core.on_routes_changed(now, records, out); });
     });
+    routing_->route_service().set_revisions([this](std::string_view backend) {
+      const share::VersionedRule* const rule = control_.shares().rules().find(backend);
+      return rule == nullptr ? 0 : rule->version;
+    });
     tell_core([this](auto& core, Instant, auto&) { core.set_route_judge(routing_->route_service()); });
     view_.set_routing(routing_.get());
     routing_->handle_requests(control_.api());

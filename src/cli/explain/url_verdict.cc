@@ -261,6 +261,11 @@ class UrlJudge {
         if (why.empty()) why = server.reason;
         is_refused = is_refused || server.state == admin::ServerState::kRefused;
       }
+      if (claim.is_deferred && !is_refused) {
+        add_claim(UrlResult::kStarting, text + " is on standby, and gets the route " + claim.route + " with a share",
+                  "let its deployment finish, or give its version a share with `shoal share " + claim.backend + "`");
+        continue;
+      }
       text.append(is_refused ? " is refused: " : " waits for the route " + claim.route + ": ").append(why);
       add_claim(is_refused ? UrlResult::kRefused : UrlResult::kStarting, std::move(text),
                 is_refused ? "do what the refusal says; the proxy then grants the route by itself" : kAwaitWorker);

@@ -119,6 +119,7 @@ enum class Cause : std::uint8_t {
   kEjected,
   kStandby,
   kMoved,
+  kWithheld,
 };
 
 struct Candidate {
@@ -211,9 +212,10 @@ struct Decision {
   Hold hold = Hold::kNone;
   Standby standby = Standby::kNo;
   Cause cause = Cause::kNone;
-  bool may_open = false;     // If the goal is kDrain, this allows adding the server or ending its maintenance.
-  bool stands_in = false;    // True if this standby server serves in place of a failing server.
-  bool is_deferred = false;  // True if the server keeps its current weight until a later call.
+  bool may_open = false;           // If the goal is kDrain, this allows adding the server or ending its maintenance.
+  bool stands_in = false;          // True if this standby server serves in place of a failing server.
+  bool is_deferred = false;        // True if the server keeps its current weight until a later call.
+  bool awaits_protection = false;  // True if the server would get requests, but for withheld() in withholding.h.
   std::uint16_t weight = 0;
   // The remaining fields are for backup servers (see backups.h).
   std::uint16_t backup_number = 0;  // Backups are numbered from 1. Other servers have 0.

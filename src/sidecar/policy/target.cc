@@ -8,7 +8,7 @@ using haproxy::AdminState;
 /// Returns true if a server that is out of rotation for this cause stays in haproxy.cfg as a `disabled` line, because
 /// its task is running and is expected back.
 bool keeps_disabled_line(Cause cause) {
-  return cause == Cause::kOperator || cause == Cause::kStandby || cause == Cause::kEjected;
+  return cause == Cause::kOperator || cause == Cause::kStandby || cause == Cause::kEjected || cause == Cause::kWithheld;
 }
 
 /// Returns true to base the server's new haproxy.cfg line on the state that HAProxy reports, or false to base it on the

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "base/joined.h"
+#include "sidecar/policy/withholding.h"
 #include "sidecar/rotation/candidates.h"
 #include "sidecar/table/explain.h"
+#include "sidecar/table/former_servers.h"
 
 namespace shoal::sidecar {
 namespace {
@@ -269,7 +271,8 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
   for (std::size_t i = 0; i < rows_.size(); ++i) {
     const bool is_backup = decisions_[i].backup_number > 0;
     store(now, rows_[i], candidates_[i], decisions_[i], is_backup ? of_backups : summary, report);
-    if (policy.moves_clients()) maintenance_probes_.probe_if_due(now, rows_[i], report.instance());
+    const bool is_withheld = table_[rows_[i]].decision().cause == Cause::kWithheld;
+    if (policy.moves_clients() || is_withheld) maintenance_probes_.probe_if_due(now, rows_[i], report.instance());
     const bool is_standby = i < active && decisions_[i].standby != Standby::kNo;
     has_standby = has_standby || is_standby;
     const TaskLink& task = table_[rows_[i]].task;
@@ -281,9 +284,12 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
   shares_.on_decided(backend, policy, summary, has_standby, report);
 }
 
-void Rotation::store(Instant now, std::uint32_t row, const Candidate& candidate, const Decision& decision,
+void Rotation::store(Instant now, std::uint32_t row, const Candidate& candidate, const Decision& planned,
                      const BackendSummary& summary, Reporter& report) {
   Server& server = table_[row];
+  const TaskRecord* owner = task_of(server, inputs_.registry);
+  if (owner == nullptr) owner = moved_task_of(server, inputs_.registry);
+  const Decision decision = owner != nullptr && owner->is_withheld ? withheld(planned) : planned;
   RotationState& state = server.rotation;
   const Observed& last = server.last_known();
   if (state.decision_ != decision) {

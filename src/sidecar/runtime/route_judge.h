@@ -14,6 +14,8 @@ class RouteJudge {
   /// decision about its server. `is_allowed` is true if nothing else keeps the task out. `is_ready` is true if the task
   /// could take requests immediately.
   [[nodiscard]] virtual bool admits(const TaskRecord& record, bool is_allowed, bool is_ready) = 0;
+  /// Returns true if the protection of an admitted task is not in force. It is called right after admits().
+  [[nodiscard]] virtual bool withholds(const TaskRecord& /*record*/) { return false; }
   /// Adjusts the task's status (`standing`), so that the task is not reported as serving until its routes work.
   virtual void amend(const TaskRecord& record, announce::Standing& standing) const = 0;
 

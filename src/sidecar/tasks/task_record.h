@@ -251,6 +251,7 @@ struct TaskRecord {
   bool is_refused = false;
   bool is_unrouted = false;       // True if RouteJudge has rejected the task's routes.
   bool lacks_protection = false;  // True if the task is protected, and the sidecar has no RouteJudge to enforce that.
+  bool is_withheld = false;       // True if the task's protection is not in force, so its server must stay closed.
 
   bool has_failing_flag = false;  // True if the task reports through etcd that its worker is unhealthy or restarting.
   // True if the task has left rotation for a planned replacement of its worker, and wants HAProxy to make requests wait

@@ -40,6 +40,7 @@ bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t
   if (is_restored(record)) {
     // The task's demand was saved with the routes before the task entered rotation, but that file may be lost.
     if (!router_.rules().applies_options || !router_.demands().protects(record.announcement->pool.view())) return false;
+    wanted.is_open = true;
     cleared_[record.index] = std::move(wanted);
     return true;
   }
@@ -56,8 +57,21 @@ bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t
     return false;
   }
   if (declaration != nullptr) wanted.declaration = *declaration;
+  wanted.is_open = was_cleared && known->second.is_open;
   cleared_[record.index] = std::move(wanted);
   return true;
+}
+
+bool RouteAdmission::withholds(const sidecar::TaskRecord& record, std::uint64_t published_changes) {
+  const route::Router::Task* const task = router_.admitted_task(record.index);
+  // The router forgets a task that stops or has failed. Its server is on its way out, and must not be opened again.
+  if (task == nullptr) return record.is_withheld;
+  const auto known = cleared_.find(record.index);
+  if (!task->declaration.is_protected() || known == cleared_.end()) return false;
+  const std::optional<std::uint64_t> from = router_.protected_from(record.index);
+  bool& is_open = known->second.is_open;
+  is_open = from && (is_open || published_changes >= *from);
+  return !is_open;
 }
 
 bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& published,
@@ -82,7 +96,9 @@ bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& pub
   if (const auto known = cleared_.find(id); known != cleared_.end() && router_.verdict(id) == nullptr) {
     if (known->second.declaration || !router_.demands().protects(backend)) cleared_.erase(known);
   }
-  const auto& verdict = router_.set_task(unix_ms, id, {std::string(backend), *declaration, is_ready});
+  route::Router::Task task{std::string(backend), *declaration, is_ready};
+  roles_.assign(record, router_.task(id), task);
+  const auto& verdict = router_.set_task(unix_ms, id, std::move(task));
   if (!are_published(published, verdict, backend)) unpublished_.insert(id);
   if (!verdict.is_admitted) cleared_.erase(id);
   return verdict.is_admitted;

@@ -12,6 +12,7 @@
 #include "route/router.h"
 #include "sidecar/core.h"
 #include "status/routes/declared_routes.h"
+#include "status/routes/task_roles.h"
 
 namespace shoal::status {
 
@@ -19,7 +20,7 @@ class RouteAdmission {
  public:
   /// All arguments must outlive this object.
   RouteAdmission(const sidecar::Core& core, const DeclaredRoutes& declared, route::Router& router)
-      : core_(core), declared_(declared), router_(router) {}
+      : core_(core), declared_(declared), router_(router), roles_(core) {}
 
   /// A Published value says which routes HAProxy's map has.
   struct Published {
@@ -32,6 +33,11 @@ class RouteAdmission {
   /// take requests now.
   [[nodiscard]] bool admits(std::int64_t unix_ms, const Published& published, const sidecar::TaskRecord& record,
                             bool is_allowed, bool is_ready);
+  /// Returns true if the task's server must stay closed, because HAProxy's map lacks its protection or is about to lose
+  /// it. That happens to a task on standby whose protection differs from that of the chosen version.
+  [[nodiscard]] bool withholds(const sidecar::TaskRecord& record, std::uint64_t published_changes);
+  [[nodiscard]] TaskRoles& roles() { return roles_; }
+  [[nodiscard]] const TaskRoles& roles() const { return roles_; }
   /// Returns and clears the set of task records whose routes were missing from HAProxy's map. The next call of `admits`
   /// for a record adds it again if its routes are still missing.
   [[nodiscard]] std::set<std::uint32_t> take_unpublished() { return std::exchange(unpublished_, {}); }
@@ -50,6 +56,7 @@ class RouteAdmission {
     std::uint64_t start_id = 0;
     // This is empty for a task that was restored from the state file, until the task has announced itself again.
     std::optional<route::Declaration> declaration{};
+    bool is_open = false;  // True if HAProxy has had the task's protection ever since withholds() last returned true.
   };
 
   [[nodiscard]] bool routes_admit(std::int64_t unix_ms, const route::Routes& published,
@@ -61,6 +68,7 @@ class RouteAdmission {
   const sidecar::Core& core_;
   const DeclaredRoutes& declared_;
   route::Router& router_;
+  TaskRoles roles_;
   std::set<std::uint32_t> unpublished_;
   std::set<std::uint32_t> failed_;
   std::map<std::uint32_t, Clearance> cleared_;  // The key is the index of the task's record.

@@ -172,6 +172,18 @@ void add_lockout_findings(const admin::RouteList& all, const route::Router& rout
   }
 }
 
+void add_kept_protection_findings(const route::Router& router, std::vector<admin::Finding>& out) {
+  for (const route::Demands::Saved& kept : router.demands().kept()) {
+    const std::string owner = kept.version.empty() ? "tasks that are not chosen" : kept.version;
+    admin::Finding& finding = out.emplace_back(admin::Finding{
+        "the backend " + kept.backend, "its routes keep the auth or allow of " + owner + ", although other tasks serve",
+        "clients that those tasks would admit may get 401 or 403",
+        "to lift that, choose a version with `shoal share " + kept.backend + " TAG=VALUE 100%`", admin::kWarning,
+        kept.backend});
+    finding.is_about_phrase = true;
+  }
+}
+
 void add_exemption_findings(const route::Router& router, std::vector<admin::Finding>& out) {
   const route::Routes& fixed = router.rules().fixed;
   constexpr std::size_t kFindingsMax = 8;

@@ -63,6 +63,9 @@ void add_open_claims(const std::vector<std::string>& candidates, const RouteRepo
       const route::Router::Grant* const verdict = report.router.verdict(id);
       out.claims.push_back({wanted, backend, std::string(to_text(record.endpoint()).view()),
                             verdict == nullptr ? "" : verdict->refusal});
+      if (verdict != nullptr && std::count(verdict->deferred.begin(), verdict->deferred.end(), wanted) > 0) {
+        out.claims.back().is_deferred = true;
+      }
       break;
     }
   }

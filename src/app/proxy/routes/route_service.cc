@@ -65,6 +65,7 @@ RouteService::RouteService(reactor::Loop& loop, const config::Config& config, Lo
       tell_core_(std::move(tell_core)),
       declared_(4 * std::size_t{config.gossip.members_max}),
       admission_(core, declared_, router),
+      follower_(core, router, admission_),
       mixed_(loop, log, core.registry(), router),
       routes_(std::make_shared<const route::Routes>(router.in_force())),
       logged_routes_(routes_),
@@ -84,9 +85,24 @@ void RouteService::on_declared(status::DeclaredRoutes::Key key, const route::Dec
 
 bool RouteService::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
   mixed_.on_tasks_changed();
-  const auto* const published = static_cast<const Snapshot*>(publisher_.published());
-  const std::uint64_t changes = published == nullptr ? 0 : published->changes;
-  return admission_.admits(reactor::wall_clock_ms(), {published_routes(), changes}, record, is_allowed, is_ready);
+  const status::RouteAdmission::Published published{published_routes(), published_changes()};
+  return admission_.admits(reactor::wall_clock_ms(), published, record, is_allowed, is_ready);
+}
+
+bool RouteService::withholds(const sidecar::TaskRecord& record) {
+  return admission_.withholds(record, published_changes());
+}
+
+std::uint64_t RouteService::published_changes() const {
+  return publisher_.published() == nullptr ? 0 : static_cast<const Snapshot*>(publisher_.published())->changes;
+}
+
+void RouteService::amend(admin::BackendShares& shares) const {
+  if (shares.waits_for.empty() && follower_.is_behind(shares.backend)) {
+    shares.waits_for = "HAProxy does not have the routes and options of the chosen version yet";
+    if (!publisher_.fault().empty()) shares.waits_for.append(": ").append(publisher_.fault());
+  }
+  protection_changes_.amend(admission_.roles().revision_of(shares.backend), shares);
 }
 
 void RouteService::amend(const sidecar::TaskRecord& record, announce::Standing& standing) const {
@@ -104,8 +120,10 @@ const route::Routes& RouteService::published_routes() const {
   return publisher_.published() == nullptr ? none : *static_cast<const Snapshot*>(publisher_.published())->routes;
 }
 
-void RouteService::poll(bool is_catching_up) {
+void RouteService::poll(bool is_catching_up, std::span<const haproxy::FileServer> file_servers) {
   router_.set_knowledge({!is_catching_up, core_.knows_all(loop_.now()), started_ms_});
+  const bool is_loading = reloads_ != nullptr && reloads_->is_loading();
+  follower_.poll(reactor::wall_clock_ms(), {published_changes(), file_servers, is_loading}, news_);
   if (router_.needs_review()) {
     const std::vector<std::uint32_t> changed = router_.review(reactor::wall_clock_ms());
     news_.insert(news_.end(), changed.begin(), changed.end());
@@ -113,7 +131,7 @@ void RouteService::poll(bool is_catching_up) {
   // Do not publish while routes are still being fetched from other proxies. If example.com/api had not arrived yet, its
   // requests would match the route example.com and reach the wrong backend.
   if (!is_catching_up && std::exchange(seen_changes_, router_.changes()) != router_.changes()) publisher_.invalidate();
-  publisher_.poll(core_, reloads_ == nullptr || !reloads_->is_loading());
+  publisher_.poll(core_, !is_loading);
   const auto* const published = static_cast<const Snapshot*>(publisher_.published());
   has_caught_up_ = has_caught_up_ || (!is_catching_up && published != nullptr && published->changes == seen_changes_);
   if (!news_.empty()) tell_core_(std::exchange(news_, {}));
@@ -121,6 +139,7 @@ void RouteService::poll(bool is_catching_up) {
     sweep_at_ = loop_.now() + kSweepInterval;
     declared_.sweep(loop_.now(), core_.registry());
   }
+  if (follower_.is_due(published_changes())) timer_.at(loop_.now());
   if (!is_catching_up && (router_.needs_review() || seen_changes_ != router_.changes())) timer_.at(loop_.now());
   if (timer_.deadline() == kNever && (router_.has_unsettled() || admission_.has_failed_tasks())) {
     timer_.at(loop_.now() + kReviewInterval);
@@ -157,13 +176,29 @@ void RouteService::on_published() {
                  {"fix", "copy the lines to the new backend, in the settings of every proxy"}});
     }
     if ((old != before->end() && old->second == target) || ++lines > kRoutesLoggedMax) continue;
+    note_protection(route, old != before->end() ? old->second : route::Target{target.backend}, target.options);
     log_.info("route is in effect",
               {{"route", route}, {"backend", target.backend}, {"options", option_names(target.options)}});
   }
   for (const auto& [route, target] : *before) {
     if (logged_routes_->contains(route) || ++lines > kRoutesLoggedMax) continue;
     log_.info("route is removed", {{"route", route}, {"backend", target.backend}});
+    // The route's requests now take a wider route. If that leads to the same tasks, its protection counts instead.
+    const auto wider = logged_routes_->find(router_.route_below(route));
+    if (wider != logged_routes_->end() && wider->second.backend == target.backend) {
+      note_protection(route, target, wider->second.options);
+    }
   }
+}
+
+void RouteService::note_protection(const std::string& route, const route::Target& before, const route::Options& after) {
+  if (before.options.protection() == after.protection()) return;
+  protection_changes_.add(before.backend, admission_.roles().revision_of(before.backend), route, before.options, after);
+  if (!status::is_looser(after, before.options)) return;
+  log_.warn("a route's protection is loosened", {{"route", route},
+                                                 {"backend", before.backend},
+                                                 {"from", status::protection_text(before.options)},
+                                                 {"to", status::protection_text(after)}});
 }
 
 std::size_t RouteService::refused_tasks() const { return report().refused_tasks(); }

@@ -16,8 +16,10 @@
 #include "route/router.h"
 #include "sidecar/runtime/route_judge.h"
 #include "status/routes/declared_routes.h"
+#include "status/routes/protection_changes.h"
 #include "status/routes/route_admission.h"
 #include "status/routes/route_status.h"
+#include "status/routes/version_follower.h"
 
 namespace shoal::app {
 
@@ -35,7 +37,8 @@ class RouteService final : public sidecar::RouteJudge {
   void on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration);
   /// Call this at the end of each event loop iteration. `is_catching_up` is true while routes are still being fetched
   /// from other proxies or etcd, so that the route table is incomplete.
-  void poll(bool is_catching_up);
+  void poll(bool is_catching_up, std::span<const haproxy::FileServer> file_servers);
+  void set_revisions(status::TaskRoles::RevisionOf of_rule) { admission_.roles().set_revisions(std::move(of_rule)); }
   void close() { publisher_.close(); }
 
   /// Returns the routes that were last given to the publisher. HAProxy may not have them yet.
@@ -45,10 +48,13 @@ class RouteService final : public sidecar::RouteJudge {
   [[nodiscard]] admin::RouteList list() const;
   [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path, const admin::RouteList& all) const;
   [[nodiscard]] std::size_t refused_tasks() const;
+  /// Adds whether HAProxy has the route options of the chosen versions, and how their protection has changed.
+  void amend(admin::BackendShares& shares) const;
   void add_blockers(admin::Blockers& out) const;
   [[nodiscard]] MixedBackendWatch& mixed_backends() { return mixed_; }
 
   [[nodiscard]] bool admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) override;
+  [[nodiscard]] bool withholds(const sidecar::TaskRecord& record) override;
   void amend(const sidecar::TaskRecord& record, announce::Standing& standing) const override;
 
  private:
@@ -56,7 +62,9 @@ class RouteService final : public sidecar::RouteJudge {
 
   [[nodiscard]] std::shared_ptr<const Publication> make_snapshot();
   void on_published();
+  void note_protection(const std::string& route, const route::Target& before, const route::Options& after);
   void tick();
+  [[nodiscard]] std::uint64_t published_changes() const;
   [[nodiscard]] const route::Routes& published_routes() const;
   [[nodiscard]] status::RouteReport report() const;
 
@@ -69,6 +77,8 @@ class RouteService final : public sidecar::RouteJudge {
   TellCore tell_core_;
   status::DeclaredRoutes declared_;
   status::RouteAdmission admission_;
+  status::VersionFollower follower_;
+  status::ProtectionChanges protection_changes_;
   MixedBackendWatch mixed_;
   std::shared_ptr<const route::Routes> routes_;
   std::shared_ptr<const route::Routes> logged_routes_;

@@ -1,0 +1,144 @@
+// Implements the part of Router that follows the operator's choice between the versions of a service (choice.h).
+#include <algorithm>
+#include <iterator>
+
+#include "route/router.h"
+
+namespace shoal::route {
+
+Demands::Saved Router::demand_of(const Task& task) {
+  const bool is_chosen = task.role == Role::kChosen;
+  return {task.backend, task.declaration, task.version, task.revision,
+          is_chosen ? Demands::Scope::kAll : Demands::Scope::kStandIn};
+}
+
+void Router::carry_demand_over(const Task& before, const Task& task) {
+  if (before.role != Role::kChosen || before.declaration != task.declaration) return;
+  // A share ends by itself only when its tasks are gone. So a running task can lose it only through a command.
+  const bool is_dismissed = task.role != Role::kChosen && (before.version.empty() || before.revision != task.revision);
+  Demands::Saved demand = demand_of(before);
+  // The backend has just got a rule. From now on the demand belongs to a version, and follow() decides when it ends.
+  if (before.version.empty()) demand.version = task.version;
+  if (demands_.add(demand, changes() + 1)) ++rule_changes_;
+  demands_.release(demand, is_dismissed);
+}
+
+bool Router::may_get_requests(const Claimant& claimant) const {
+  const Task& task = claimant.task;
+  return may_serve(task.role) || task.role == Role::kUndecided || demands_.applies(task.backend, claimant.signature);
+}
+
+bool Router::defers(const Claimant& claimant, bool is_essential, bool is_routed) const {
+  const Role role = claimant.task.role;
+  if (role == Role::kUndecided) return true;
+  // A backend without any route does not exist in HAProxy, so its tasks could not even stand by.
+  if (role == Role::kChosen || role == Role::kSuccessor || !is_routed) return false;
+  return !is_essential || !may_get_requests(claimant);
+}
+
+void Router::note_added_routes(const Claimant& claimant, const Grant& verdict) {
+  if (claimant.verdict.deferred != verdict.deferred) ++rule_changes_;
+  // Another proxy may have been the first to add a route for which the task was waiting.
+  for (const std::string& route : claimant.verdict.deferred) {
+    const bool is_granted = std::find(verdict.granted.begin(), verdict.granted.end(), route) != verdict.granted.end();
+    if (is_granted && !added_.contains(route)) note_added_route(route, claimant.task);
+  }
+}
+
+void Router::note_added_route(const std::string& route, const Task& task) {
+  // Only a version that has merely stood in loses the route without a rollback.
+  if (!task.version.empty()) added_[route] = {task.backend, task.version, task.role != Role::kStandIn};
+}
+
+std::set<std::string> Router::deferred_routes() const {
+  std::set<std::string> out;
+  for (const TaskId id : unsettled_) {
+    const Claimant& claimant = tasks_.find(id)->second;
+    if (!claimant.task.is_ready || claimant.task.role == Role::kRolledBack) continue;
+    out.insert(claimant.verdict.deferred.begin(), claimant.verdict.deferred.end());
+  }
+  return out;
+}
+
+const Router::Task* Router::task(TaskId id) const {
+  const auto known = tasks_.find(id);
+  return known == tasks_.end() ? nullptr : &known->second.task;
+}
+
+std::optional<std::uint64_t> Router::protected_from(TaskId id) const {
+  const Claimant& claimant = tasks_.find(id)->second;
+  return claimant.signature.empty() ? 0 : demands_.applies_from(claimant.task.backend, claimant.signature);
+}
+
+std::map<std::string, Choice::Versions, std::less<>> Router::versions() const {
+  std::map<std::string, Choice::Versions, std::less<>> out;
+  for (const Demands::Saved& demand : demands_.saved()) out[demand.backend].insert(demand.version);
+  for (const auto& [route, addition] : added_) out[addition.backend].insert(addition.version);
+  return out;
+}
+
+void Router::follow(std::int64_t now_ms, const std::string& backend, const Choice& choice) {
+  Demands::Tasks tasks{.are_all_known = knowledge_.has_all_tasks,
+                       .known_since_ms = static_cast<std::uint64_t>(knowledge_.started_ms)};
+  const auto known = backends_.find(backend);
+  if (known != backends_.end()) {
+    for (const TaskId id : known->second.tasks) {
+      const Claimant& claimant = tasks_.find(id)->second;
+      tasks.protections.insert(claimant.signature);
+      if (claimant.task.role == Role::kChosen && claimant.task.is_ready) tasks.ready.insert(claimant.task.version);
+    }
+  }
+  if (demands_.follow(backend, choice, tasks)) ++rule_changes_;
+  if (tasks.ready.empty() || demands_.has_ending(backend)) return;
+  for (auto row = added_.begin(); row != added_.end();) {
+    const bool is_settled =
+        row->second.backend == backend && settle_addition(now_ms, row->first, row->second, known->second, choice);
+    row = is_settled ? added_.erase(row) : std::next(row);
+  }
+}
+
+void Router::end_demands(std::string_view backend) {
+  demands_.end(backend);
+  ++rule_changes_;
+}
+
+bool Router::settle_addition(std::int64_t now_ms, const std::string& route, Addition& addition, const Backend& backend,
+                             const Choice& choice) {
+  const Entry* const entry = table_.find(route);
+  if (entry == nullptr || entry->target.backend != addition.backend) return true;
+  bool is_needed = choice.chosen.contains(addition.version);
+  for (const TaskId id : backend.tasks) {
+    const Claimant& claimant = tasks_.find(id)->second;
+    const std::vector<std::string>& granted = claimant.verdict.granted;
+    if (std::find(granted.begin(), granted.end(), route) == granted.end()) continue;
+    if (claimant.task.role == Role::kChosen && claimant.task.version != addition.version) return true;
+    is_needed = is_needed || may_get_requests(claimant);
+  }
+  addition.was_chosen = addition.was_chosen || choice.chosen.contains(addition.version);
+  if (is_needed) return false;
+  // A version that was replaced in good order leaves its routes behind, as every task does.
+  if (addition.was_chosen && !choice.rolled_back.contains(addition.version)) return true;
+  const std::vector<Demands::Saved> kept = demands_.kept();
+  const auto is_its = [&](const Demands::Saved& one) {
+    return one.backend == addition.backend && one.version == addition.version;
+  };
+  // The share may also have ended by itself, which must not take a protected route away.
+  if (std::any_of(kept.begin(), kept.end(), is_its)) return false;
+  const std::string wider = route_below(route);
+  if (wider.empty()) return true;
+  const auto fixed = rules_.fixed.find(wider);
+  const Target& below = fixed != rules_.fixed.end() ? fixed->second : table_.find(wider)->target;
+  if (below.backend == addition.backend) write(now_ms, route, {});
+  return true;
+}
+
+std::string Router::route_below(const std::string& route) const {
+  for (const std::string& wider : routes_matching(std::string(host_of(route)).append(path_of(route)))) {
+    if (wider == route || (is_exact(wider) && !is_exact(route))) continue;
+    const Entry* const entry = table_.find(wider);
+    if (rules_.fixed.contains(wider) || (entry != nullptr && !entry->is_removed())) return wider;
+  }
+  return {};
+}
+
+}  // namespace shoal::route

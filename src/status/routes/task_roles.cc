@@ -1,0 +1,98 @@
+#include "status/routes/task_roles.h"
+
+#include "base/words.h"
+
+namespace shoal::status {
+namespace {
+
+/// Returns true if the task's server passes the test in any HAProxy.
+bool has_server_that(const sidecar::Core& core, const sidecar::TaskRecord& record,
+                     bool (*passes)(const sidecar::Server&)) {
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    const sidecar::Server* const server = core.instance(proxy).find(record);
+    if (server != nullptr && passes(*server)) return true;
+  }
+  return false;
+}
+
+bool is_meant_to_serve(const sidecar::Server& server) {
+  const sidecar::Decision& decision = server.decision();
+  return decision.awaits_protection || (decision.weight > 0 && !decision.is_idle_backup);
+}
+
+bool serves_in_good_health(const sidecar::Server& server) {
+  return server.decision().rank == sidecar::Rank::kHealthy && server.decision().weight > 0 && server.was_in_rotation();
+}
+
+}  // namespace
+
+void TaskRoles::survey() {
+  served_.clear();
+  for (std::uint32_t id = 0; id < core_.registry().size(); ++id) {
+    const sidecar::TaskRecord& record = core_.registry()[id];
+    if (!record.has_server() || record.announcement->role.is_backup) continue;
+    const std::string_view backend = record.announcement->pool.view();
+    const sidecar::BackendRule* const rule = core_.shares().find(backend);
+    if (rule == nullptr || rule->rule.wanted(record.group.side) == 0 || served_.contains(backend)) continue;
+    if (has_server_that(core_, record, &serves_in_good_health)) served_.emplace(backend);
+  }
+}
+
+route::Role TaskRoles::role_of(const sidecar::TaskRecord& record, const sidecar::BackendRule& rule) const {
+  const share::Side side = record.group.side;
+  if (rule.rule.wanted(side) > 0) return route::Role::kChosen;
+  // HAProxy turns to a backup by itself, so one that the rule does not name needs its protection at all times.
+  if (record.announcement->role.is_backup && side == share::kOthers) return route::Role::kStandIn;
+  if (has_server_that(core_, record, &is_meant_to_serve)) {
+    if (rule.is_new_version(record)) return route::Role::kSuccessor;
+    // A protection applies to the whole route. It must not turn away the clients of a chosen task that still works.
+    if (!served_.contains(rule.backend.view())) return route::Role::kStandIn;
+  }
+  return rule.is_rolled_back(side) ? route::Role::kRolledBack : route::Role::kStandby;
+}
+
+void TaskRoles::assign(const sidecar::TaskRecord& record, const route::Router::Task* before,
+                       route::Router::Task& task) const {
+  const sidecar::BackendRule* const rule = core_.shares().find(task.backend);
+  if (core_.shares().is_awaited()) {
+    const bool is_known = before != nullptr && before->backend == task.backend;
+    task.role = is_known ? before->role : route::Role::kUndecided;
+    task.version = is_known ? before->version : "";
+    task.revision = is_known ? before->revision : 0;
+    return;
+  }
+  task.role = rule == nullptr ? route::Role::kChosen : role_of(record, *rule);
+  task.revision = rule == nullptr ? 0 : rule->version;
+  task.version.clear();
+  if (rule == nullptr) return;
+  const bool is_named = record.group.side < rule->rule.shares.size();
+  const std::string_view tag = rule->rule.version_tag();
+  task.version = is_named ? share::tag_text(rule->rule.shares[record.group.side])
+                          : std::string(tag).append("=").append(core_.shares().tag_of(record, tag));
+}
+
+std::uint64_t TaskRoles::revision_of(std::string_view backend) const {
+  if (const sidecar::BackendRule* const rule = core_.shares().find(backend)) return rule->version;
+  return of_cleared_rule_ ? of_cleared_rule_(backend) : 0;
+}
+
+route::Choice TaskRoles::choice_of(std::string_view backend, const route::Choice::Versions& versions) const {
+  const sidecar::BackendRule* const found = core_.shares().find(backend);
+  route::Choice out{revision_of(backend), found != nullptr};
+  if (found == nullptr) return out;
+  const share::Rule& rule = found->rule;
+  for (const std::string& version : versions) {
+    std::string_view value = version;
+    const std::string_view tag = take_until(value, '=');
+    const share::Side side = rule.side_of([&](std::string_view name) { return name == tag ? value : ""; });
+    if (!version.empty() && rule.wanted(side) > 0) out.chosen.insert(version);
+  }
+  for (const share::Share& each : rule.shares) {
+    if (found->is_rolled_back(rule.position_of(each))) out.rolled_back.insert(share::tag_text(each));
+  }
+  const share::Share& last = rule.shares[rule.shares.size() - 1];
+  if (last.amount == 0) out.set_to_zero = share::tag_text(last);
+  return out;
+}
+
+}  // namespace shoal::status

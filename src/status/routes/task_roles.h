@@ -1,0 +1,42 @@
+// TaskRoles tells the router what the rule of a backend (`shoal share`) makes of each of its tasks (route/choice.h).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "route/router.h"
+#include "sidecar/core.h"
+
+namespace shoal::status {
+
+class TaskRoles {
+ public:
+  /// Returns the revision of the last command that set or cleared the backend's rule, or 0.
+  using RevisionOf = std::function<std::uint64_t(std::string_view backend)>;
+
+  /// `core` must outlive this object.
+  explicit TaskRoles(const sidecar::Core& core) : core_(core) {}
+
+  /// The core forgets a rule that is cleared, so its revision has to come from elsewhere.
+  void set_revisions(RevisionOf of_cleared_rule) { of_cleared_rule_ = std::move(of_cleared_rule); }
+  /// Notes which backends are served by a healthy task of a chosen version. Call this before a series of assign().
+  void survey();
+
+  /// Sets the role, version and revision of `task`. `before` is what the router has of the task, or null.
+  void assign(const sidecar::TaskRecord& record, const route::Router::Task* before, route::Router::Task& task) const;
+  [[nodiscard]] route::Choice choice_of(std::string_view backend, const route::Choice::Versions& versions) const;
+  [[nodiscard]] std::uint64_t revision_of(std::string_view backend) const;
+
+ private:
+  [[nodiscard]] route::Role role_of(const sidecar::TaskRecord& record, const sidecar::BackendRule& rule) const;
+
+  const sidecar::Core& core_;
+  RevisionOf of_cleared_rule_;
+  std::set<std::string, std::less<>> served_;
+};
+
+}  // namespace shoal::status

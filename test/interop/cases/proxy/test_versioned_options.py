@@ -1,0 +1,292 @@
+"""Tests that a route's options follow the version that the operator has chosen, by what clients and workers see."""
+import itertools
+import os
+import pathlib
+import shlex
+import signal
+import subprocess
+import threading
+import time
+
+import offer
+from rig import SHOAL, check, etcd, hold_true, merged, test, wait_until
+from rig.cli import doctor
+from rig.cli.commands import end, run
+from rig.proxy.options import login, option_task, user_line
+from rig.proxy.proxy import Proxy, is_of
+from rig.released import program_of, start
+
+APP = "app.test"
+ALICE = login("alice", "secret")
+AUTH = "auth=staff"
+# The tests' clients are on loopback, so this option turns them away.
+WRONG_ALLOW = "allow=192.0.2.0/24"
+
+
+class Site:
+    """Runs proxies, and the versions of the backend `web`. Each version has one task, which is named after it."""
+
+    def __init__(self, scene, proxies=1, with_etcd=False, program=None):
+        self.scene, self.proxies = scene, []
+        self.more = etcd.Cluster(scene).settings(value="json") if with_etcd else {}
+        settings = merged(self.more, {"proxy.auth": {"staff": "basic " + user_line("alice", "secret")}})
+        for n in range(proxies):
+            made = Proxy(scene, f"proxy{n}", [] if with_etcd else self.proxies[:1], more=settings, start=False)
+            self.proxies.append(start(made, program) if program else made.start())
+        self.proxy, self.client = self.proxies[0], self.proxies[0].client
+
+    def task(self, version, *options, routes=(APP,)):
+        """Returns a task that has not been started."""
+        more = merged(self.more, {"node.tags": {"version": version}, "log": {"level": "warn"}})
+        return option_task(self.scene, [] if self.more else self.proxies, version, *routes, options=options,
+                           more=more, backend="web", start=False)
+
+    def start(self, version, *options, state="serving", **keywords):
+        task = self.task(version, *options, **keywords).start()
+        self.wait_state(task, state)
+        return task
+
+    def wait_state(self, task, state):
+        def states():
+            return {row["state"] for proxy in self.proxies for row in proxy.get("/v1/servers")["servers"]
+                    if is_of(row, task)}
+        for proxy in self.proxies:
+            wait_until(lambda one=proxy: one.server_row(task) and states() == {state}, 40, f"{task.name} to be {state}")
+
+    def deploy(self, line, task=None, code=0, says=()):
+        command = ["--", "/bin/sh", "-c", shlex.join([SHOAL, "-c", task.config]) + " &"] if task else []
+        argv = [SHOAL, "deploy", "web", *line.split(), "--control-socket", self.proxy.control_socket, *command]
+        return end(subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                                    start_new_session=True, env={**os.environ, "TMPDIR": self.scene.dir}), code, says)
+
+    def share(self, line, says=()):
+        run(self.proxy, f"share web {line}", says=says)
+
+    def expect(self, wanted):
+        for proxy in self.proxies:
+            proxy.client.expect(wanted)
+
+    def who(self, headers=()):
+        """Returns the worker's name or the status, or None while the proxy does not listen."""
+        try:
+            answer = self.client.get(APP, headers)
+        except OSError:
+            return None
+        return answer.worker or answer.status
+
+
+class Visitors:
+    """Sends about 100 requests a second to the site's proxies, until finish() is called."""
+
+    def __init__(self, site, headers=(), url=APP):
+        self._stop, self.answers = threading.Event(), set()
+        self._thread = threading.Thread(target=self._run, args=(site.proxies, url, headers), daemon=True)
+        self._thread.start()
+
+    def _run(self, proxies, url, headers):
+        deadline = time.monotonic() + 170
+        for proxy in itertools.cycle(proxies):
+            if self._stop.wait(0.01) or time.monotonic() > deadline:
+                return
+            try:
+                answer = proxy.client.get(url, headers)
+                self.answers.add(answer.worker or answer.status)
+            except Exception as error:  # A closed connection raises several kinds of errors.
+                self.answers.add(type(error).__name__)
+
+    def finish(self, *wanted):
+        self._stop.set()
+        self._thread.join(40)
+        check(not wanted or self.answers == set(wanted), f"the clients have got {self.answers}, and not {wanted}")
+
+
+def check_no_leak(task, path="/"):
+    leaked = [one for one in task.requests() if "authorization" not in one["headers"] and one["target"] == path]
+    check(not leaked, f"{task.name} has received {len(leaked)} requests without a password")
+
+
+def roll_back_a_wrong_allow(site):
+    site.start("v1")
+    site.share("version=v1 100%")
+    visitors = Visitors(site)
+    site.start("v2", WRONG_ALLOW, state="standby")
+    time.sleep(0.5)
+    visitors.finish("v1")
+    visitors = Visitors(site)
+    site.deploy("version=v2 --keep-old", says=["the protection is tightened", f"{APP} now has {WRONG_ALLOW}"])
+    visitors.finish("v1", 403)
+    site.deploy("--rollback", says=["the protection is loosened", f"{APP} now has no protection"])
+    site.expect({APP: "v1"})
+    for proxy in site.proxies:
+        proxy.log.wait_for("a route's protection is loosened", 5)
+        check(not proxy.routes()[APP].get("options"), f"`shoal routes` shows {proxy.routes()[APP]}")
+    hold_true(lambda: site.who() == "v1", 1, "the old options stay")
+
+
+@test(seconds=150)
+def test_a_wrong_allow_applies_only_between_the_switch_and_the_rollback(scene):
+    roll_back_a_wrong_allow(Site(scene, proxies=2))
+
+
+@test(seconds=150)
+def test_a_wrong_allow_applies_only_between_the_switch_and_the_rollback_with_etcd(scene):
+    roll_back_a_wrong_allow(Site(scene, proxies=2, with_etcd=True))
+
+
+@test(seconds=120)
+def test_a_deployment_says_that_its_protection_turns_most_clients_away(scene):
+    site = Site(scene)
+    site.start("v1")
+    visitors = Visitors(site)
+    site.deploy("version=v2 --keep-old", site.task("v2", WRONG_ALLOW), says=["seems to turn most clients away"])
+    visitors.finish("v1", 403)
+
+
+@test(seconds=120)
+def test_a_mistyped_auth_fails_the_deployment_and_neither_a_request_nor_a_route_is_changed(scene):
+    site = Site(scene)
+    check(site.start("v0", routes=(APP, "left.test")).stop() == 0, "the task's exit code")
+    site.start("v1")
+    visitors = Visitors(site)
+    bad = site.task("v2", "auth=staf", "redirect_from=www.app.test", routes=(APP, "new.test", "left.test"))
+    site.deploy("version=v2", bad, 1, ["auth=staf is not in"])
+    visitors.finish("v1")
+    site.expect({APP: "v1", "left.test": "v1", "new.test": 404, "www.app.test": 404})
+    check(set(site.proxy.routes()) == {APP, "left.test"}, f"the routes are {list(site.proxy.routes())}")
+
+
+@test(seconds=120)
+def test_a_failed_first_deployment_removes_its_routes_and_can_be_mended(scene):
+    site = Site(scene)
+    bad = site.task("v1", "auth=staf", "redirect_from=www.app.test")
+    site.deploy("version=v1", bad, 1, ["auth=staf is not in", f"removed the new route {APP}"])
+    site.expect({APP: 404, "www.app.test": 404})
+    site.deploy("version=v1", site.task("v1", AUTH))
+    check((site.who(), site.who(ALICE)) == (401, "v1"), "the mended version does not serve")
+
+
+@test(seconds=120)
+def test_limits_headers_and_new_routes_change_with_the_switch_and_the_rollback(scene):
+    site = Site(scene)
+    site.start("v1", "max_body=1K", "timeout=200ms", "response_header=X-Release: one")
+    site.share("version=v1 100%")
+    new = site.start("v2", "max_body=1M", "timeout=1m", "response_header=X-Release: two", f"{APP}/admin {AUTH}",
+                     routes=(APP, f"{APP}/admin", "new.test"), state="standby")
+
+    def seen():
+        upload = site.client.connect(APP)
+        upload.request("POST", "/", b"x" * 5000, {"Host": APP})
+        return (site.client.get(APP).headers["X-Release"], upload.getresponse().status,
+                site.client.get(f"{APP}/?ms=700").status, site.client.who(f"{APP}/admin"))
+    check(seen() == ("one", 413, 504, "v1"), f"on standby: {seen()}")
+    run(site.proxy, "explain new.test", 1, ["is on standby"])
+    visitors, intruders = Visitors(site), Visitors(site, url=f"{APP}/admin")
+    site.deploy("version=v2 --keep-old")
+    check(seen() == ("two", 200, 200, 401), f"after the switch: {seen()}")
+    site.expect({"new.test": "v2"})
+    site.deploy("--rollback", says=[f"{APP}/admin now has no protection"])
+    check(seen() == ("one", 413, 504, "v1"), f"after the rollback: {seen()}")
+    visitors.finish("v1", "v2")
+    intruders.finish("v1", 401)
+    check_no_leak(new, "/admin")
+
+
+@test(seconds=180)
+def test_no_cookie_reaches_a_protected_version_whose_protection_is_not_in_force(scene):
+    site = Site(scene)
+    old = site.start("v1", AUTH, "sticky=true")
+    cookie = [("Cookie", site.client.get(APP, ALICE).headers["Set-Cookie"].partition(";")[0])]
+    site.share("version=v1 100%")
+    site.start("v2", "sticky=true", state="standby")
+    site.expect({APP: 401})
+    intruders, staff = Visitors(site, cookie), Visitors(site, cookie + ALICE)
+    for _ in range(3):
+        site.share("version=v2 100%", ["the protection is loosened", f"and had {AUTH}"])
+        check(site.who(cookie) == "v2", "the route is not open")
+        site.share("version=v1 100%", ["the protection is tightened"])
+        site.expect({APP: 401})
+    site.share("version=v2 100%")
+    site.wait_state(old, "standby")
+    reloading = option_task(scene, site.proxy, "other", "other.test")
+    site.proxy.wait_serving(reloading)
+    staff.finish("v1", "v2")
+    sidecar = site.proxy.sidecar_pid
+    os.kill(sidecar, signal.SIGKILL)
+    wait_until(lambda: site.proxy.sidecar_pid not in (None, sidecar) and site.proxy.owners(), 30, "the next sidecar")
+    site.wait_state(old, "standby")
+    site.proxy.kill()
+    site.proxy.start()
+    site.wait_state(old, "standby")
+    wait_until(lambda: site.who(cookie) == "v2", 30, "the chosen version to serve again")
+    site.deploy("--rollback")
+    check((site.who(cookie), site.who(ALICE)) == (401, "v1"), "the rollback has not restored the password")
+    intruders.finish()
+    check_no_leak(old)
+
+
+@test(seconds=150)
+def test_a_version_that_stands_in_tightens_and_never_loosens(scene):
+    site = Site(scene)
+    protected = site.start("v1", AUTH)
+    site.share("version=v1 100%")
+    plain = site.start("v2", state="standby")
+    check(protected.stop() == 0, "the task's exit code")
+    wait_until(lambda: site.who(ALICE) == "v2", 40, "the open version to stand in")
+    hold_true(lambda: site.who() == 401, 2, "the password stays")
+    check(site.proxy.stop() == 0, "the proxy's exit code")
+    site.proxy.start()
+    wait_until(lambda: site.who(ALICE) == "v2", 40, "the open version to stand in again")
+    site.expect({APP: 401})
+
+    site.share("version=v2 100%", ["the protection is loosened"])
+    site.expect({APP: "v2"})
+    site.wait_state(protected.start(), "standby")
+    site.expect({APP: "v2"})
+    intruders = Visitors(site)
+    check(plain.stop() == 0, "the task's exit code")
+    wait_until(lambda: site.who(ALICE) == "v1", 40, "the protected version to stand in")
+    site.expect({APP: 401})
+    plain.start()
+    wait_until(lambda: site.who() == "v2", 40, "the chosen version's options to return")
+    intruders.finish()
+    check_no_leak(protected)
+
+
+@test(seconds=150)
+def test_a_share_that_ends_by_itself_keeps_its_protection_until_a_command(scene):
+    site = Site(scene)
+    old = site.start("v1", AUTH)
+    site.share("version=v1 100%")
+    time.sleep(4)  # The rule takes the versions that it finds in its first seconds for old ones.
+    site.start("v2", "response_header=X-Release: two", state="standby")
+    check(old.stop() == 0, "the task's exit code")
+    site.proxy.log.wait_for("share ended", 60)
+    wait_until(lambda: site.client.get(APP, ALICE).headers["X-Release"] == "two", 20, "the successor's other options")
+    hold_true(lambda: site.who() == 401, 2, "the password stays")
+    doctor.wait_for(site.proxy, "keep the auth or allow of version=v1.*shoal share web")
+    site.share("version=v2 100%", ["the protection is loosened"])
+    site.expect({APP: "v2"})
+
+
+@offer.for_releases_with_options
+@test(seconds=150, needs_released=True)
+def test_an_upgrade_keeps_the_protection_of_a_version_on_standby_until_a_command(scene, commit):
+    site = Site(scene, program=program_of(commit))
+    site.start("v1", AUTH)
+    site.share("version=v1 100%")
+    site.start("v2", state="standby")
+    site.share("version=v2 100%")
+    site.expect({APP: 401})
+    check(site.proxy.stop() == 0, "the proxy's exit code")
+    start(site.proxy, SHOAL)
+    wait_until(lambda: site.who(ALICE) == "v2", 40, "the upgraded proxy to serve")
+    hold_true(lambda: site.who() == 401, 3, "the password stays")
+    site.share("version=v2 100%", ["the protection is loosened"])
+    site.expect({APP: "v2"})
+
+    site.share("version=v1 100%")
+    check(site.proxy.stop() == 0, "the proxy's exit code")
+    check(",version=v1," in pathlib.Path(site.proxy.dir, "routes.map").read_text("utf-8"), "the file has no version")
+    start(site.proxy, program_of(commit))
+    wait_until(lambda: site.who(ALICE) == "v1", 40, "the downgraded proxy to serve")
+    site.expect({APP: 401})
