@@ -230,6 +230,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   void start_routing() {
     routing_->start(*core_, config_writer_, [this](std::span<const std::uint32_t> records) {
       tell_core([&](auto& core, Instant now, auto& out) { core.on_routes_changed(now, records, out); });
+      // The next sidecar must not restore the server of a task whose protection is about to end.
+      for (const std::uint32_t record : records) {
+        if (core_->registry()[record].is_withheld) pool_file_.write_soon();
+      }
     });
     routing_->route_service().set_revisions([this](std::string_view backend) {
       const share::VersionedRule* const rule = control_.shares().rules().find(backend);

@@ -71,6 +71,7 @@ bool RouteAdmission::withholds(const sidecar::TaskRecord& record, std::uint64_t 
   const std::optional<std::uint64_t> from = router_.protected_from(record.index);
   bool& is_open = known->second.is_open;
   is_open = from && (is_open || published_changes >= *from);
+  if (from && !is_open) unpublished_.insert(record.index);
   return !is_open;
 }
 

@@ -19,12 +19,17 @@ void VersionFollower::poll(std::int64_t unix_ms, const HaproxyState& haproxy, st
   if (std::exchange(seen_, inputs) == inputs && switching_.empty() && !has_stand_ins_) return;
   std::erase_if(awaited_, [&](const auto& row) { return row.second <= haproxy.published_changes; });
   switching_.clear();
-  if (core_.shares().is_awaited()) return;
+  has_versions_ = has_versions_ || core_.shares().is_active();
+  if (core_.shares().is_awaited() || !has_versions_) return;
+  has_versions_ = false;
 
   const std::uint64_t changes = router_.changes();
   std::set<std::string> touched;
   update_roles(unix_ms, touched, news);
   for (const auto& [backend, versions] : router_.versions()) {
+    const bool has_version = !versions.rbegin()->empty() || router_.demands().has_ending(backend);
+    if (!has_version && core_.shares().find(backend) == nullptr) continue;
+    has_versions_ = true;
     const std::uint64_t before = router_.changes();
     router_.follow(unix_ms, backend, admission_.roles().choice_of(backend, versions));
     if (router_.demands().has_ending(backend) && !is_exposed(backend, haproxy)) {
@@ -55,7 +60,9 @@ void VersionFollower::update_roles(std::int64_t unix_ms, std::set<std::string>& 
     if (known == nullptr || !core_.registry()[id].used) continue;
     route::Router::Task task{known->backend, {}, known->is_ready};
     admission_.roles().assign(core_.registry()[id], known, task);
-    has_stand_ins_ = has_stand_ins_ || task.role == route::Role::kStandIn;
+    const announce::BackendRole& role = core_.registry()[id].announcement->role;
+    has_stand_ins_ = has_stand_ins_ || (task.role == route::Role::kStandIn && role.is_protected && !role.is_backup);
+    has_versions_ = has_versions_ || !task.version.empty();
     if (task.role == known->role && task.version == known->version && task.revision == known->revision) continue;
     touched.insert(task.backend);
     task.declaration = known->declaration;

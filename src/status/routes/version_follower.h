@@ -63,7 +63,8 @@ class VersionFollower {
   route::Router& router_;
   RouteAdmission& admission_;
   Inputs seen_;
-  bool has_stand_ins_ = false;
+  bool has_stand_ins_ = false;  // True if a protected task stands in, which ends with a change of the servers' states.
+  bool has_versions_ = true;    // False if no task and no demand has a version. Without rules, there is then no work.
   std::set<std::string, std::less<>> switching_;  // In these backends, servers have yet to be opened or closed.
   // This has, for each backend, the value of route::Router::changes() that HAProxy's map has yet to reach.
   std::map<std::string, std::uint64_t, std::less<>> awaited_;

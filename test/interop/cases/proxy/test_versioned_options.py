@@ -9,7 +9,7 @@ import threading
 import time
 
 import offer
-from rig import SHOAL, check, etcd, hold_true, merged, test, wait_until
+from rig import PROGRAMS, PYTHON, SHOAL, check, etcd, hold_true, merged, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import end, run
 from rig.proxy.options import login, option_task, user_line
@@ -34,10 +34,11 @@ class Site:
             made = Proxy(scene, f"proxy{n}", [] if with_etcd else self.proxies[:1], more=settings, start=False)
             self.proxies.append(start(made, program) if program else made.start())
         self.proxy, self.client = self.proxies[0], self.proxies[0].client
+        self.way = ["--control-socket", self.proxy.control_socket]
 
-    def task(self, version, *options, routes=(APP,)):
+    def task(self, version, *options, routes=(APP,), worker=None):
         """Returns a task that has not been started."""
-        more = merged(self.more, {"node.tags": {"version": version}, "log": {"level": "warn"}})
+        more = merged(self.more, {"node.tags": {"version": version}, "log": {"level": "warn"}, "worker": worker or {}})
         return option_task(self.scene, [] if self.more else self.proxies, version, *routes, options=options,
                            more=more, backend="web", start=False)
 
@@ -55,7 +56,7 @@ class Site:
 
     def deploy(self, line, task=None, code=0, says=()):
         command = ["--", "/bin/sh", "-c", shlex.join([SHOAL, "-c", task.config]) + " &"] if task else []
-        argv = [SHOAL, "deploy", "web", *line.split(), "--control-socket", self.proxy.control_socket, *command]
+        argv = [SHOAL, "deploy", "web", *line.split(), *self.way, *command]
         return end(subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                                     start_new_session=True, env={**os.environ, "TMPDIR": self.scene.dir}), code, says)
 
@@ -158,11 +159,30 @@ def test_a_mistyped_auth_fails_the_deployment_and_neither_a_request_nor_a_route_
 @test(seconds=120)
 def test_a_failed_first_deployment_removes_its_routes_and_can_be_mended(scene):
     site = Site(scene)
+    site.proxy.wait_serving(option_task(scene, site.proxy, "other", "other.test"))
     bad = site.task("v1", "auth=staf", "redirect_from=www.app.test")
     site.deploy("version=v1", bad, 1, ["auth=staf is not in", f"removed the new route {APP}"])
-    site.expect({APP: 404, "www.app.test": 404})
+    site.expect({APP: 404, "www.app.test": 404, "other.test": "other"})
     site.deploy("version=v1", site.task("v1", AUTH))
     check((site.who(), site.who(ALICE)) == (401, "v1"), "the mended version does not serve")
+
+
+@test(seconds=150)
+def test_a_deployment_that_switches_back_restores_the_protection_and_removes_its_routes(scene):
+    site = Site(scene, proxies=2)
+    site.way = ["--join", site.proxy.gossip]
+    old = site.start("v1", AUTH)
+    mode = pathlib.Path(scene.path("v2.mode"))
+    mode.write_text("status=500", "ascii")
+    failing = {"command": [PYTHON, f"{PROGRAMS}/release_worker.py", "v2", str(mode)]}
+    intruders = Visitors(site)
+    staff = Visitors(site, ALICE)
+    site.deploy("version=v2", site.task("v2", "redirect_from=www.app.test", routes=(APP, "new.test"), worker=failing),
+                1, ["the protection is loosened", "the protection is tightened", "removed the new route new.test"])
+    site.expect({APP: 401, "new.test": 404, "www.app.test": 404})
+    staff.finish("v1", "v2")
+    intruders.finish(401, "v2")
+    check_no_leak(old)
 
 
 @test(seconds=120)
