@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/safe_text.h"
+#include "cli/share/protection_notes.h"
 #include "cli/share/share_answer.h"
 #include "cli/steer/maintenance_verdict.h"
 
@@ -25,6 +26,9 @@ void RolloutNotes::on_snapshot(const admin::ShareAnswer& answer, const share::Ro
   if (is_in_maintenance(answer, command_.backend)) {
     keep_once(notes_,
               "warning: " + maintenance_note(command_.backend) + "; until then, no request tests the new tasks");
+  }
+  for (const std::string& note : protection_notes(answer, command_.backend)) {
+    if (snapshot.is_applied) keep_once(notes_, "note: " + note);
   }
   if (snapshot.is_applied && snapshot.sidecars[0].new_side.healthy > 0)
     fleet_.new_tasks = snapshot.sidecars[0].new_side.healthy;

@@ -245,6 +245,25 @@ def test_no_cookie_reaches_a_protected_version_whose_protection_is_not_in_force(
 
 
 @test(seconds=150)
+def test_a_rollout_between_two_protections_fails_no_client_that_both_admit(scene):
+    site = Site(scene, with_etcd=True)
+    old = site.start("v1", AUTH)
+    site.share("version=v1 100%")
+    new = site.start("v2", "allow=127.0.0.0/8", state="standby")
+    check(new.stop() == 0, "the task's exit code")
+    site.wait_state(new.start(), "standby")
+    staff, intruders = Visitors(site, ALICE), Visitors(site)
+    run(site.proxy, "rollout web version=v2 --steps 50,100 --hold 2s --min-requests 20",
+        says=["the protection is tightened", "the protection is loosened"])
+    site.expect({APP: "v2"})
+    site.deploy("--rollback", says=[f"{APP} now has {AUTH}, and had allow=127.0.0.0/8"])
+    site.expect({APP: 401})
+    staff.finish("v1", "v2")
+    intruders.finish()
+    check_no_leak(old)
+
+
+@test(seconds=150)
 def test_a_version_that_stands_in_tightens_and_never_loosens(scene):
     site = Site(scene)
     protected = site.start("v1", AUTH)
