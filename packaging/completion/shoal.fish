@@ -226,6 +226,7 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-health-status 
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-health-timeout -r -d 'Timeout of one health check.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-log -x -a 'inherit wrap' -d 'wrap: log each line of worker output as an event.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-on-hup -x -a 'renew forward' -d 'On SIGHUP, start a new worker generation, or forward the signal.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-probation -r -d 'How long a new worker is watched before the old one is given up; 0s: no probation.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-ready-check-timeout -r -d 'Timeout of one readiness check.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-ready-command -r -d 'Readiness command, run without a shell; 0 means ready.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-ready-host -r -d 'Host header for HTTP readiness checks.'

@@ -129,6 +129,7 @@ _shoal() {
         '--worker-health-timeout[Timeout of one health check.]:value:_files' \
         '--worker-log[wrap\: log each line of worker output as an event.]:value:(inherit wrap)' \
         '--worker-on-hup[On SIGHUP, start a new worker generation, or forward the signal.]:value:(renew forward)' \
+        '--worker-probation[How long a new worker is watched before the old one is given up; 0s\: no probation.]:value:_files' \
         '--worker-ready-check-timeout[Timeout of one readiness check.]:value:_files' \
         '--worker-ready-command[Readiness command, run without a shell; 0 means ready.]:value:_files' \
         '--worker-ready-host[Host header for HTTP readiness checks.]:value:_files' \

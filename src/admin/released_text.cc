@@ -17,6 +17,7 @@ void classify_text(SidecarReport& report) { report.error_kind = kind_of_released
 
 void classify_text(Server& server) {
   server.is_backend_in_maintenance = server.reason.starts_with(kBackendIsInMaintenance);
+  server.is_warming_up = server.reason.starts_with(kIsWarmingUp);
 }
 
 void classify_text(Finding& finding) {

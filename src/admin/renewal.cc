@@ -7,7 +7,7 @@
 namespace shoal::admin {
 
 std::span<const std::string_view> words_of(RenewAction) {
-  static constexpr auto kWords = std::to_array<std::string_view>({"check", "begin", "poll", "reload"});
+  static constexpr auto kWords = std::to_array<std::string_view>({"check", "begin", "poll", "reload", "undo"});
   return kWords;
 }
 
@@ -37,6 +37,10 @@ void visit(V& v, RenewReport& x) {
   v("invocation_id", x.output.invocation_id);
   v("since_ms", x.output.since_ms);
   v("backends", x.backends);
+  v("probation_ms", x.probation_ms);
+  v("warm_up_ms", x.warm_up_ms);
+  v("is_undone", x.is_undone);
+  v("lacks_hold", x.lacks_hold);
 }
 
 RenewReport too_old_to_renew() {
@@ -48,7 +52,7 @@ std::string to_json(const RenewRequest& request) { return object_json(request); 
 
 std::string read_request(std::string_view text, RenewRequest& out) {
   if (!read_object_json(text, out)) return "the body must be a JSON object with name, action and id";
-  if (out.action == RenewAction::kUnknown) return "action must be check, begin, poll or reload";
+  if (out.action == RenewAction::kUnknown) return "action must be check, begin, poll, reload or undo";
   return out.id == 0 && out.action != RenewAction::kCheck ? "id must be a random number above 0" : "";
 }
 

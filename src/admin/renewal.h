@@ -20,6 +20,7 @@ enum class RenewAction : std::uint8_t {
   kBegin,   // The task starts a renewal, unless it has already seen the request's id.
   kPoll,    // The task reports on the renewal with the request's id.
   kReload,  // Like kBegin, but the task first rereads its settings and keys. `systemctl reload` uses this action.
+  kUndo,    // Like kPoll, but the task first goes back to its old worker, if that can still serve.
   kUnknown,
 };
 
@@ -67,6 +68,14 @@ struct RenewReport {
   LastOutput output{};
   // In a response to kCheck, this lists the task's backends, separated by spaces.
   std::string backends{};
+  // This is the task's worker.probation. It is set while the new worker is on probation, and after a success. An older
+  // task has no probation, and never sets it.
+  std::optional<std::int64_t> probation_ms{};
+  std::optional<std::int64_t> warm_up_ms{};  // At the time of a success, this much of task.warm_up was left.
+  std::optional<bool> is_undone{};           // This is set if the renewal has failed because of kUndo.
+  // In a response to kCheck, this is set if the worker would be stopped first, and some HAProxy cannot let requests
+  // wait meanwhile.
+  std::optional<bool> lacks_hold{};
   // If `fix` has kLockHint, this is the length of the advice before it. Only the decoder sets this, for the command.
   std::optional<std::size_t> lock_hint_at{};
 };

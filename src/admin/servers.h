@@ -72,6 +72,7 @@ struct Server {
   // because the task passes the check in another backend listed in its setting health.any_of.
   std::uint32_t proxies_excused = 0;
   bool is_backend_in_maintenance = false;  // This is not serialized. The decoder derives it from `reason`.
+  bool is_warming_up = false;              // The decoder derives this from `reason` too.
 };
 void classify_text(Server& server);
 
@@ -94,6 +95,9 @@ inline constexpr std::string_view kDefaultBackend = "(default)";
 /// This gossip tag records how and when (in Unix milliseconds) a task's worker last failed, for example:
 ///   exited with status 3 @1700000000000
 inline constexpr std::string_view kFailureTag = "shoal_failure";
+
+/// In every release, the reason of a server that is in its task.warm_up begins with these words.
+inline constexpr std::string_view kIsWarmingUp = "it is warming up";
 
 /// A stopping task rejects commands with this message. The text is the same in every release, so clients can match it.
 inline constexpr std::string_view kTaskIsStopping = "the task is stopping";

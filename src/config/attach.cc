@@ -76,9 +76,9 @@ std::vector<CheckProblem> settle_attach(Config& config) {
   if (worker.health_action == HealthAction::kRestart) {
     out.push_back({"worker.health_action", "needs a worker that shoal starts; with task.attach use withdraw"});
   }
-  for (const char* key :
-       {"worker.socket", "worker.ready_timeout", "worker.stop_signal", "worker.signal_scope", "worker.restart",
-        "worker.backlog_wait", "worker.on_hup", "worker.renewal", "worker.probation", "worker.log", "worker.terminal"}) {
+  for (const char* key : {"worker.socket", "worker.ready_timeout", "worker.stop_signal", "worker.signal_scope",
+                          "worker.restart", "worker.backlog_wait", "worker.on_hup", "worker.renewal",
+                          "worker.probation", "worker.log", "worker.terminal"}) {
     out.push_back({key, "has no effect with task.attach: shoal neither starts nor signals that server", false});
   }
   worker.ready_timeout = config.task.attach_timeout;

@@ -18,6 +18,7 @@ enum class RenewalStage : std::uint8_t {
   kStoppingOld,  // This stage occurs only with RenewalWay::kStopFirst.
   kStarting,     // The new worker is not ready yet, or must still show that it stays up and healthy.
   kSwitching,    // The new worker is ready, and requests are being moved to it.
+  kProbation,    // The new worker gets requests, and must show that it can serve them.
   kDone,         // The new worker gets all new requests. The old worker may still be finishing earlier requests.
   kFailed,
 };
@@ -33,6 +34,8 @@ enum class RenewalFault : std::uint8_t {
   kUnhealthy,      // The new worker accepts connections, but has not passed worker.health.
   kNotInRotation,  // Some HAProxy has not moved to the new worker's port in time.
   kTaskStops,
+  kFailsRequests,  // The sidecars have seen the new worker fail during its probation.
+  kUndone,         // A command has told the task to go back to the old worker.
 };
 
 struct RenewalProgress {
@@ -41,7 +44,8 @@ struct RenewalProgress {
   std::int32_t number = 0;
   // This is the new worker's sequence number within the task, even if that worker has not started yet.
   std::uint32_t generation = 0;
-  bool old_serves = false;  // True if the old worker is still serving after a failed renewal.
+  bool old_serves = false;        // True if the old worker is still serving after a failed renewal.
+  bool has_passed_trial = false;  // True if the new worker had started well, and failed only later.
 
   [[nodiscard]] bool is_over() const { return stage >= RenewalStage::kDone; }
 };

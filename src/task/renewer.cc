@@ -1,9 +1,19 @@
 // Carries out renewals. A renewal replaces the worker with a new process, which must first survive a trial period.
 #include "task/renewer.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace shoal::task {
+namespace {
+
+Note::Kind note_of_rejection(RenewalFault fault) {
+  if (fault == RenewalFault::kFailsRequests) return Note::Kind::kNewFailsRequests;
+  if (fault == RenewalFault::kUndone) return Note::Kind::kUndone;
+  return fault == RenewalFault::kUnhealthy ? Note::Kind::kNewUnhealthy : Note::Kind::kNotMoved;
+}
+
+}  // namespace
 
 std::uint32_t Renewer::request() {
   is_wanted_ = true;
@@ -16,7 +26,36 @@ RenewalProgress Renewer::progress(std::uint32_t ticket) const {
   }
   RenewalStage stage = ticket == stopped_first_for_ ? RenewalStage::kStoppingOld : RenewalStage::kQueued;
   if (follows(ticket)) stage = step_ <= Step::kTrial ? RenewalStage::kStarting : RenewalStage::kSwitching;
+  const bool is_on_probation = probation_ > Duration{} && (step_ == Step::kSharing || step_ == Step::kProbation);
+  if (follows(ticket) && is_on_probation) stage = RenewalStage::kProbation;
   return {.stage = stage, .generation = ticket};
+}
+
+std::uint32_t Renewer::current_ticket() const {
+  if (step_ != Step::kNone) return generation_;
+  return is_wanted_ ? supervisor_.next_generation() : 0;
+}
+
+bool Renewer::is_exposed() const {
+  if (step_ == Step::kTrial) return generation_ == supervisor_.generation() || shares_socket();
+  return step_ > Step::kTrial && step_ != Step::kChanging;
+}
+
+bool Renewer::shares_socket() const {
+  // An unhealthy old worker is no fallback, and its failures would be taken for those of the new worker.
+  return probation_ > Duration{} && (step_ == Step::kTrial || step_ == Step::kSharing) && !has_own_port_ &&
+         generation_ == supervisor_.newcomer() && supervisor_.is_serving();
+}
+
+void Renewer::undo(Instant now, std::uint32_t ticket, SupervisorOutbox& out) {
+  const bool can_go_back = supervisor_.has_fallback() || (ticket == supervisor_.newcomer() && step_ != Step::kChanging);
+  if (follows(ticket) && can_go_back) reject(now, RenewalFault::kUndone, out);
+}
+
+bool Renewer::on_unhealthy(Instant now, SupervisorOutbox& out) {
+  if (!shares_socket() && !(is_exposed() && supervisor_.has_fallback())) return false;
+  reject(now, RenewalFault::kUnhealthy, out);
+  return true;
 }
 
 std::optional<RenewalProgress> Renewer::take_outcome() {
@@ -41,6 +80,7 @@ void Renewer::on_worker_ready(Instant now, std::uint32_t generation, bool has_ow
   if (goes_on_trial) {
     generation_ = generation;
     has_own_port_ = has_own_port;
+    has_shared_ = false;
     step_ = Step::kTrial;
     since_ = now;
   }
@@ -56,7 +96,8 @@ void Renewer::on_worker_failed(Instant now, std::uint32_t generation, std::int32
 void Renewer::on_worker_exit(Instant now, std::uint32_t generation, WorkerExit exit, SupervisorOutbox& out) {
   // If the old worker dies during the new worker's trial period, the new worker is already ready, so it takes over
   // regardless of the restart policy.
-  if (generation == supervisor_.generation() && on_trial() != 0 && on_trial() == supervisor_.newcomer())
+  const bool is_beside = (step_ == Step::kTrial || step_ == Step::kSharing) && generation_ == supervisor_.newcomer();
+  if (generation == supervisor_.generation() && is_beside)
     return supervisor_.on_exit_beside_ready_newcomer(now, exit, out);
   supervisor_.on_worker_exit(now, generation, exit, out);
   if (follows(generation)) finish(exit.by_signal ? RenewalFault::kSignalled : RenewalFault::kExited, exit.number);
@@ -84,12 +125,14 @@ void Renewer::observe(const SupervisorOutbox& out) {
 
 void Renewer::step(Instant now, const Facts& facts, SupervisorOutbox& out) {
   if (supervisor_.is_former_retiring() && facts.is_former_port_idle) return supervisor_.stop_former(now, out);
+  if (facts.fails_requests && is_exposed()) return reject(now, RenewalFault::kFailsRequests, out);
   switch (step_) {
     case Step::kNone: return begin(now, facts.way, out);
     case Step::kStarting: return;
     case Step::kTrial: return judge_trial(now, facts.health, out);
+    case Step::kSharing: return judge_sharing(now, out);
     case Step::kMoving:
-    case Step::kStandingBy: return judge_move(now, facts.move, out);
+    case Step::kProbation: return judge_move(now, facts.move, out);
     case Step::kChanging: return judge_change(now, facts.holds_requests, out);
   }
 }
@@ -111,6 +154,10 @@ void Renewer::judge_trial(Instant now, Check health, SupervisorOutbox& out) {
   const bool serves = generation_ == supervisor_.generation();
   if (health == Check::kFailed || !supervisor_.has_ready_worker()) return reject(now, RenewalFault::kUnhealthy, out);
   if (health == Check::kPending || now - since_ < kTrial) return;
+  if (shares_socket()) {
+    step_ = Step::kSharing;
+    return;
+  }
   since_ = now;
   step_ = serves || has_own_port_ ? Step::kMoving : Step::kChanging;
   if (serves) return;
@@ -118,16 +165,35 @@ void Renewer::judge_trial(Instant now, Check health, SupervisorOutbox& out) {
   supervisor_.on_worker_ready(now, generation_, out);
 }
 
+void Renewer::judge_sharing(Instant now, SupervisorOutbox& out) {
+  if (generation_ == supervisor_.generation()) {  // The old worker has died, and the new one has taken over.
+    return begin_probation(now, probation_ - (now - since_));
+  }
+  if (shares_socket() && now - since_ < probation_) return;
+  has_shared_ = shares_socket();
+  step_ = Step::kChanging;
+  supervisor_.on_worker_ready(now, generation_, out);
+}
+
+void Renewer::begin_probation(Instant now, Duration length) {
+  step_ = Step::kProbation;
+  since_ = probation_began_at_ = now;
+  probation_ends_at_ = now + (supervisor_.has_fallback() ? std::max(length, kStandBy) : length);
+}
+
 void Renewer::judge_move(Instant now, Check move, SupervisorOutbox& out) {
   if (!supervisor_.is_serving()) return reject(now, RenewalFault::kUnhealthy, out);
+  // All HAProxies have stayed on the new port for a while. If a sidecar goes away now, going back would leave its
+  // HAProxy without a worker.
+  const bool has_moved = step_ == Step::kProbation && since_ >= probation_began_at_ + kStandBy;
+  if (has_moved && move == Check::kPending) move = Check::kPassed;
   if (move == Check::kFailed || (move == Check::kPending && now - since_ >= kMoveMost))
     return reject(now, RenewalFault::kNotInRotation, out);
   if (move == Check::kPending) return;
-  if (std::exchange(step_, Step::kStandingBy) == Step::kMoving) since_ = now;
-  if (supervisor_.has_fallback()) {
-    if (now - since_ < kStandBy) return;
-    supervisor_.retire_former(now, out);
-  }
+  if (step_ == Step::kMoving) begin_probation(now, probation_);
+  since_ = now;
+  if (now < probation_ends_at_) return;
+  if (supervisor_.has_fallback()) supervisor_.retire_former(now, out);
   finish(RenewalFault::kNone);
 }
 
@@ -141,24 +207,27 @@ void Renewer::judge_change(Instant now, bool holds_requests, SupervisorOutbox& o
   if (generation_ != supervisor_.generation()) return;
   // Report success only after the old worker has exited, because until then it can accept requests on the shared
   // socket.
-  if (supervisor_.is_serving() && supervisor_.can_renew()) return finish(RenewalFault::kNone);
+  if (supervisor_.is_serving() && supervisor_.can_renew()) {
+    if (probation_ == Duration{}) return finish(RenewalFault::kNone);
+    return begin_probation(now, has_shared_ ? std::min(probation_, kAloneAfterSharing) : probation_);
+  }
   if (supervisor_.state() != Supervisor::State::kReady) finish(RenewalFault::kUnhealthy);
 }
 
 void Renewer::reject(Instant now, RenewalFault fault, SupervisorOutbox& out) {
-  supervisor_.give_up_renewal(
-      now, fault == RenewalFault::kUnhealthy ? Note::Kind::kNewUnhealthy : Note::Kind::kNotMoved, out);
+  supervisor_.give_up_renewal(now, note_of_rejection(fault), out);
   finish(fault);
 }
 
 void Renewer::finish(RenewalFault fault, std::int32_t number) {
-  step_ = Step::kNone;
+  const bool has_passed_trial = std::exchange(step_, Step::kNone) > Step::kTrial;
   if (outcomes_.full()) outcomes_.erase(0);
   outcomes_.push_back({.stage = fault == RenewalFault::kNone ? RenewalStage::kDone : RenewalStage::kFailed,
                        .fault = fault,
                        .number = number,
                        .generation = generation_,
-                       .old_serves = supervisor_.has_ready_worker() && supervisor_.generation() < generation_});
+                       .old_serves = supervisor_.has_ready_worker() && supervisor_.generation() < generation_,
+                       .has_passed_trial = has_passed_trial});
 }
 
 }  // namespace shoal::task

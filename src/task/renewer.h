@@ -7,7 +7,10 @@
 //   Trial      The new worker must stay alive for kTrial and pass worker.health. In a stop-first renewal, it already
 //              serves requests during this step.
 //   Moving     If the new worker has its own port, the task announces that port and keeps the old worker as a fallback.
-//   Changing   If both workers share a listening socket, the task drains the old worker instead.
+//   Sharing    If both workers share a listening socket, they both serve for the probation (worker.probation).
+//   Changing   The task then drains the old worker from the shared socket.
+//   Probation  The new worker serves alone. If it dies, turns unhealthy or fails its requests, the renewal fails, and
+//              the fallback takes over again if there is one.
 //
 // Each worker has a sequence number, called its generation. A renewal request is satisfied by the next worker that
 // starts, even after a crash, because any new worker runs the updated program. So that worker's generation serves as
@@ -28,9 +31,12 @@ class Renewer final {
   /// A program that opens its port and then fails to reach its database has usually exited within this time. A longer
   /// trial would catch more failures, but would delay every renewal.
   static constexpr Duration kTrial = 1500ms;
-  /// The old worker is kept for this long after HAProxy has switched ports, in case the new worker crashes on its first
-  /// requests.
+  /// Even without a probation, the old worker is kept for this long after HAProxy has switched ports, in case the new
+  /// worker crashes on its first requests.
   static constexpr Duration kStandBy = 1s;
+  /// On a shared socket, HAProxy may send all requests over its open connections to the old worker. So the new worker
+  /// is watched for this long again once it is alone. That is time for several readings of HAProxy's counters.
+  static constexpr Duration kAloneAfterSharing = 3s;
   /// The renewal fails if some HAProxy has not switched to the new port within this time. With a much shorter limit, a
   /// slow HAProxy reload or a sidecar's restart would fail a good renewal.
   static constexpr Duration kMoveMost = 30s;
@@ -42,13 +48,19 @@ class Renewer final {
     Check move = Check::kPassed;               // Tells whether every HAProxy has switched to the announced port.
     bool is_former_port_idle = false;  // True if no request is in flight on the port that the HAProxies used before.
     bool holds_requests = false;       // True if every HAProxy lets requests wait while their backend is empty.
+    bool fails_requests = false;       // True if the sidecars have seen the new worker fail.
   };
 
-  explicit Renewer(Supervisor& supervisor) : supervisor_(supervisor) {}
+  explicit Renewer(Supervisor& supervisor, Duration probation = {}) : supervisor_(supervisor), probation_(probation) {}
 
   /// Requests a renewal and returns its ticket. The renewal begins in a later call of `step`.
   [[nodiscard]] std::uint32_t request();
   [[nodiscard]] RenewalProgress progress(std::uint32_t ticket) const;
+  /// Goes back to the old worker. Does nothing unless that renewal is in progress and the old worker can still serve.
+  void undo(Instant now, std::uint32_t ticket, SupervisorOutbox& out);
+  /// Call this when worker.health starts to fail. Returns true if the renewer has blamed the new worker and gone back
+  /// to the old one, in which case the Supervisor must not be told.
+  [[nodiscard]] bool on_unhealthy(Instant now, SupervisorOutbox& out);
   /// Returns the next finished renewal that this method has not returned before, if there is one.
   [[nodiscard]] std::optional<RenewalProgress> take_outcome();
 
@@ -64,6 +76,12 @@ class Renewer final {
 
   [[nodiscard]] bool is_renewing() const { return is_wanted_ || step_ != Step::kNone; }
   [[nodiscard]] bool is_busy() const { return is_renewing() || supervisor_.former() != 0; }
+  /// Returns the ticket of the renewal that is in progress or is about to begin, or 0.
+  [[nodiscard]] std::uint32_t current_ticket() const;
+  /// Returns true while the new worker may get requests and is judged by them.
+  [[nodiscard]] bool is_exposed() const;
+  /// Returns true while the new worker is judged on a socket on which the old worker accepts too.
+  [[nodiscard]] bool shares_socket() const;
   /// Returns the generation whose health is to be checked, or 0.
   [[nodiscard]] std::uint32_t on_trial() const { return step_ == Step::kTrial ? generation_ : 0; }
   [[nodiscard]] bool needs_own_port(std::uint32_t generation) const { return generation == own_port_for_; }
@@ -71,22 +89,28 @@ class Renewer final {
   [[nodiscard]] bool is_between_workers() const;
 
  private:
-  enum class Step : std::uint8_t { kNone, kStarting, kTrial, kMoving, kStandingBy, kChanging };
+  enum class Step : std::uint8_t { kNone, kStarting, kTrial, kSharing, kMoving, kChanging, kProbation };
 
   [[nodiscard]] bool follows(std::uint32_t generation) const {
     return step_ != Step::kNone && generation == generation_;
   }
   void begin(Instant now, RenewalWay way, SupervisorOutbox& out);
   void judge_trial(Instant now, Check health, SupervisorOutbox& out);
+  void judge_sharing(Instant now, SupervisorOutbox& out);
+  void begin_probation(Instant now, Duration length);
   void judge_move(Instant now, Check move, SupervisorOutbox& out);
   void judge_change(Instant now, bool holds_requests, SupervisorOutbox& out);
   void reject(Instant now, RenewalFault fault, SupervisorOutbox& out);
   void finish(RenewalFault fault, std::int32_t number = 0);
 
   Supervisor& supervisor_;
+  const Duration probation_;
   bool is_wanted_ = false;  // True if a renewal has been requested and its worker has not started yet.
   Step step_ = Step::kNone;
-  Instant since_{};
+  Instant since_{};  // The step began at this time. In kProbation, all HAProxies last had the new port at this time.
+  Instant probation_began_at_{};
+  Instant probation_ends_at_{};
+  bool has_shared_ = false;       // True if the new worker has passed kSharing.
   std::uint32_t generation_ = 0;  // Identifies the new worker to which `step_` applies.
   bool has_own_port_ = false;
   std::uint32_t own_port_for_ = 0;

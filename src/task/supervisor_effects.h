@@ -69,6 +69,8 @@ struct Note {
     kNewNotReady,        // the present worker goes on
     kNewUnhealthy,       // the present worker goes on
     kNotMoved,           // a HAProxy has not moved to the new generation's port; the present worker goes on
+    kNewFailsRequests,   // the present worker goes on
+    kUndone,             // a command has asked for it; the present worker goes on
     kMoving,             // number: the new generation, whose port is announced
     kStopsFirst,         // number: the old generation, which ends before the new one starts
     kFormerCutShort,     // the old generation's requests have had their time

@@ -93,6 +93,9 @@ void log_note(Log& log, const Note& note, const NoteContext& context) {
       return line(LogLevel::kError, "renewal given up: the new generation is unhealthy", "generation");
     case Note::Kind::kNotMoved:
       return line(LogLevel::kError, "renewal given up: a HAProxy has not moved to the new port", "generation");
+    case Note::Kind::kNewFailsRequests:
+      return line(LogLevel::kError, "renewal given up: the new generation has failed its probation", "generation");
+    case Note::Kind::kUndone: return line(LogLevel::kWarn, "renewal given up: a command has undone it", "generation");
     case Note::Kind::kMoving: return line(LogLevel::kInfo, "renewal: the new port is announced", "generation");
     case Note::Kind::kStopsFirst: return line(LogLevel::kInfo, "renewal: the worker is stopped first", "generation");
     case Note::Kind::kNewTakesOver:

@@ -49,7 +49,7 @@ APP_LAYERS = {  # Each may also include base, config, reactor, route, share and 
     "app/etcd": {"app/control", "etcd", "tls", "admin"},
     "app/worker": {"task", "admin", "status", "tls"},
     "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "gossip", "task", "announce", "etcd", "admin",
-                 "status"},
+                 "status", "cli"},
     "app/inspect": {"doctor", "haproxy", "admin"},
     "app/haproxy": {"app/inspect", "haproxy", "sidecar", "task", "admin", "status"},
     "app/proxy": {"app/gossip", "app/control", "app/haproxy", "app/inspect", "proxy", "sidecar", "haproxy", "announce",

@@ -1,12 +1,15 @@
 #include "app/cli/renew_driver.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "admin/output_lines.h"
 #include "app/cli/renew_targets.h"
+#include "app/cli/renew_watch.h"
 #include "base/safe_text.h"
 #include "cli/renew/renew_rotation.h"
+#include "cli/tasks/task_choice.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "reactor/process/subprocess.h"
@@ -53,13 +56,17 @@ void add_lines_from_journal(Host& host, admin::LastOutput& output) {
 
 class OneRenewal {
  public:
-  OneRenewal(Client& client, const RenewRun& run, cli::TaskRenewal& task) : client_(client), run_(run), task_(task) {}
+  OneRenewal(Client& client, const RenewRun& run, RenewWatch& watch, cli::TaskRenewal& task)
+      : client_(client), run_(run), watch_(watch), task_(task) {}
 
   /// Checks whether the task can replace its worker, and sets `task_.result` only if it cannot.
   void check() {
     const Result<admin::RenewReport> report = ask_about_renewal(client_, task_.name, RenewAction::kCheck);
     if (!report.ok()) return end(RenewResult::kRefused, report.error().message);
-    if (report.value().state == RenewState::kPossible) return;
+    if (report.value().state == RenewState::kPossible) {
+      if (report.value().lacks_hold) warn_if_last_server();
+      return;
+    }
     task_.report = report.value();
     take_refusal();
   }
@@ -68,13 +75,17 @@ class OneRenewal {
 
   void renew() {
     cli::ClusterSnapshot before;
-    if (auto cluster = client_.fresh_cluster(); cluster.ok()) before = std::move(cluster.value());
-    if (!follow_task()) return;
+    if (auto cluster = client_.fresh_cluster(); cluster.ok()) {
+      before = std::move(cluster.value());
+      watch_.take(before);
+    }
+    if (watch_.casualty() || !follow_task()) return;
     switch (task_.report.state.value()) {
       case RenewState::kRenewed: return await_rotation(before);
       case RenewState::kReloaded: task_.result = RenewResult::kReloaded; return say("reloaded; " + task_.report.reason);
       case RenewState::kFailed:
         task_.result = RenewResult::kFailed;
+        if (task_.report.is_undone && !explain_undoing()) return;
         // Do not fetch the worker's output during a systemd reload, because we would print it back into the same
         // journal.
         if (!run_.is_reload) add_lines_from_journal(client_.host, task_.report.output);
@@ -92,7 +103,52 @@ class OneRenewal {
     }
   }
 
+  /// Waits until the new worker gets its full share of the requests. Renewing another task before that would leave
+  /// too few warm workers.
+  void await_warm_up() {
+    // A worker that gets no requests does not warm up. Its report then has a reason.
+    if (task_.result != RenewResult::kRenewed || !task_.report.reason.empty()) return;
+    const Duration left = std::chrono::milliseconds(task_.report.warm_up_ms.value_or(0));
+    const Instant warm_at = renewed_at_ + left;
+    // An older task does not report its warm-up, but the sidecars do.
+    watch_until(std::max(left, time_left()), "waiting for its warm-up (task.warm_up)",
+                [&] { return client_.host.now() >= warm_at && !watch_.is_any_warming_up(); });
+  }
+
  private:
+  /// This is no refusal, because such a task has no better way to get its new program.
+  void warn_if_last_server() {
+    const Result<cli::ClusterSnapshot> cluster = client_.cluster();
+    if (!cluster.ok()) return;
+    for (const auto& [backend, tasks] : cli::emptied_backends(cluster.value().servers(), {task_.name})) {
+      client_.host.print_problem(plain_text(
+          "warning: " + task_.name + " stops its worker first, and no other task serves " + backend +
+          "; requests will fail meanwhile, because HAProxy lacks the hold (`shoal doctor` shows how to add it)"));
+    }
+  }
+
+  /// Watches the changed tasks until `is_over` returns true, one of them goes wrong, or `limit` has passed.
+  void watch_until(Duration limit, const std::string& step, const std::function<bool()>& is_over) {
+    static_cast<void>(client_.poll({limit, kRenewPollMost, kRenewPollMost}, [&] {
+      watch_.look(client_);
+      if (watch_.casualty() || is_over()) return true;
+      say(step);
+      return false;
+    }));
+  }
+
+  /// Says why the renewal was undone. Returns true if this task's own worker was at fault.
+  bool explain_undoing() {
+    const std::optional<cli::Casualty>& casualty = watch_.casualty();
+    if (casualty && casualty->task == task_.name) {
+      task_.report.reason = "the new worker failed its probation: it " + casualty->what;
+      return true;
+    }
+    if (casualty) task_.report.reason = "its renewal was undone, because " + casualty->task + " " + casualty->what;
+    task_.report.output = {};
+    return false;
+  }
+
   /// Starts the renewal and polls the task. Returns true if its final report arrived, and false on a timeout or error.
   bool follow_task() {
     // The id must be nonzero and fit into 63 bits, because our JSON writer uses signed integers.
@@ -102,12 +158,16 @@ class OneRenewal {
                                     " is not cancelled, and no further task is renewed");
     const Pace pace{time_left(), kRenewPollFirst, kRenewPollMost, kRenewSilenceMost};
     const Result<bool> has_ended = client_.poll(pace, [&]() -> Result<bool> {
-      const auto report = ask_about_renewal(client_, task_.name, has_begun_ ? RenewAction::kPoll : first, id);
+      const auto report = has_begun_ ? poll_task(id) : ask_about_renewal(client_, task_.name, first, id);
       if (!report.ok()) return report.error();
       task_.report = report.value();
       if (task_.report.state != RenewState::kRunning) return true;
       has_begun_ = true;
       say(task_.report.reason);
+      // The task judges its own traffic too, but may be unable to ask the sidecars. Outside the probation, a planned
+      // drain would look like a failure.
+      if (!watch_.casualty()) watch_.set_watched(task_.name, task_.report.probation_ms.has_value());
+      watch_.look(client_);
       return false;
     });
     if (!has_ended.ok()) {
@@ -120,9 +180,22 @@ class OneRenewal {
     return has_ended.ok() && has_ended.value();
   }
 
+  /// After a casualty, this also asks the task to go back to its old worker.
+  Result<admin::RenewReport> poll_task(std::uint64_t id) {
+    if (watch_.casualty() && can_undo_) {
+      Result<admin::RenewReport> report = ask_about_renewal(client_, task_.name, RenewAction::kUndo, id);
+      if (report.ok() && report->state != RenewState::kRefused) return report;
+      // An older task refuses the action, and an older relay finds it invalid.
+      can_undo_ = !report.ok() && report.error().kind != ErrorKind::kInvalid;
+    }
+    return ask_about_renewal(client_, task_.name, RenewAction::kPoll, id);
+  }
+
   void await_rotation(const cli::ClusterSnapshot& before) {
     using Kind = cli::RenewedRotation::Kind;
     const Instant since = client_.host.now();
+    renewed_at_ = since;
+    watch_.set_watched(task_.name, true);
     cli::RenewedRotation rotation;
     bool is_checked = false;
     static_cast<void>(client_.poll({std::min(time_left(), kLostRotationWait), kRenewPollFirst, kRenewPollMost}, [&] {
@@ -131,17 +204,22 @@ class OneRenewal {
       if (!is_checked) client_.reconnect();
       rotation = is_checked ? cli::judge_renewed(task_.name, task_.report.ports, before, cluster.value())
                             : cli::RenewedRotation{Kind::kLost, "HAProxy was not checked: " + cluster.error().message};
-      if (rotation.kind == Kind::kSettled) return true;
+      if (is_checked) watch_.take(cluster.value());
+      if (rotation.kind == Kind::kSettled || is_casualty()) return true;
       say("waiting for HAProxy to use the new worker");
       return rotation.kind == Kind::kAbsent && client_.host.now() - since >= kAbsentRotationWait;
     }));
-    if (rotation.kind == Kind::kLost) {
+    if (rotation.kind == Kind::kLost && !is_casualty()) {
       return end(is_checked ? RenewResult::kFailed : RenewResult::kUnknown,
                  "the new worker has replaced the old one, but " + rotation.note);
     }
+    if (!task_.report.probation_ms && run_.probation > Duration{})
+      watch_until(run_.probation, "the new worker is on probation", [] { return false; });
     end(RenewResult::kRenewed, rotation.note);
-    say(rotation.note.empty() ? "renewed" : "renewed; " + rotation.note);
+    if (!is_casualty()) say(rotation.note.empty() ? "renewed" : "renewed; " + rotation.note);
   }
+
+  [[nodiscard]] bool is_casualty() const { return watch_.casualty() && watch_.casualty()->task == task_.name; }
 
   void take_refusal() {
     const bool is_skipped = task_.report.state == RenewState::kStopping && !run_.are_named;
@@ -163,11 +241,23 @@ class OneRenewal {
 
   Client& client_;
   const RenewRun& run_;
+  RenewWatch& watch_;
   cli::TaskRenewal& task_;
   const Instant deadline_ = client_.host.now() + run_.timeout;
   std::string last_step_;
+  Instant renewed_at_{};
   bool has_begun_ = false;
+  bool can_undo_ = true;
 };
+
+/// Turns the result of a task that went wrong after its renewal into a failure.
+void blame_renewed_task(const cli::Casualty& casualty, std::vector<cli::TaskRenewal>& tasks) {
+  for (cli::TaskRenewal& task : tasks) {
+    if (task.name != casualty.task || task.result != RenewResult::kRenewed) continue;
+    task.result = RenewResult::kFailed;
+    task.report = {RenewState::kFailed, "after its renewal, it " + casualty.what};
+  }
+}
 
 }  // namespace
 
@@ -179,25 +269,30 @@ cli::Outcome run_renew(Client& client, const RenewRun& run, std::vector<cli::Tas
   const auto client_of = [&](const cli::TaskRenewal& task) -> Client& {
     return task.socket == relay ? client : direct.emplace(client.at(task.socket));
   };
+  RenewWatch watch(client);
   bool should_continue = true;
   for (cli::TaskRenewal& task : tasks) {
     if (task.result == RenewResult::kSkipped) {
-      OneRenewal(client_of(task), run, task).say_skipped();
+      OneRenewal(client_of(task), run, watch, task).say_skipped();
     } else if (task.socket.empty()) {
       // We have no way to reach this task, which is normal for a task on another host when gossip is off. Unlike other
       // refusals, this one therefore does not keep the remaining tasks from being renewed.
       task.result = RenewResult::kRefused;
       task.report.reason = "it is known only from etcd; run `shoal renew` on its host or in its container";
     } else if (!run.is_reload) {
-      OneRenewal(client_of(task), run, task).check();
+      OneRenewal(client_of(task), run, watch, task).check();
       should_continue = should_continue && task.result != RenewResult::kRefused;
     }
   }
+  const auto is_untouched = [](const cli::TaskRenewal& task) { return task.result == RenewResult::kUntouched; };
   for (cli::TaskRenewal& task : tasks) {
-    if (!should_continue || task.result != RenewResult::kUntouched) continue;
-    OneRenewal(client_of(task), run, task).renew();
-    should_continue = task.went_well();
+    if (!should_continue || !is_untouched(task)) continue;
+    OneRenewal renewal(client_of(task), run, watch, task);
+    renewal.renew();
+    if (std::any_of(tasks.begin(), tasks.end(), is_untouched)) renewal.await_warm_up();
+    should_continue = task.went_well() && !watch.casualty();
   }
+  if (watch.casualty()) blame_renewed_task(*watch.casualty(), tasks);
   return cli::tell_renewals(tasks, client.format);
 }
 

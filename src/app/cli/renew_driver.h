@@ -1,5 +1,6 @@
 // Runs `shoal renew`, which makes tasks replace their workers (the user's servers) with new processes. Except with
-// --reload, it first checks that every reachable task can do so. It then renews the tasks one at a time.
+// --reload, it first checks that every reachable task can do so. It then renews the tasks one at a time, and
+// stops as soon as any task that it has changed goes wrong.
 #pragma once
 
 #include <vector>
@@ -17,6 +18,8 @@ struct RenewRun {
   // skipped.
   bool are_named = false;
   bool is_reload = false;
+  // The command watches a task for this long if the task's version of shoal has no probation of its own.
+  Duration probation{};
 };
 
 /// Prints a line for each step, unless the format is JSON.

@@ -7,6 +7,7 @@
 #include "admin/status.h"
 #include "app/cli/client/share_client.h"
 #include "app/cli/client/shoal_choice.h"
+#include "base/safe_text.h"
 #include "cli/client/member_views.h"
 #include "cli/control_text.h"
 #include "cli/renew/renew_rotation.h"
@@ -89,6 +90,23 @@ void ask_for_unknown_backends(const Client& client, const cli::SteerOptions& cho
   }
 }
 
+/// Adds an error for each matching task that gossip has declared failed while its worker still serves. The command
+/// would otherwise pass over that task, and report success although the old program keeps getting requests.
+void refuse_silent_tasks(const cli::SteerOptions& choice, const cli::TaskTable& table,
+                         std::vector<std::string>& errors) {
+  const auto serves = [&choice](const cli::ServerAtSidecar& each) {
+    return each.server->state == admin::ServerState::kServing &&
+           (choice.backend.empty() || each.server->pool == choice.backend);
+  };
+  for (const auto& [name, row] : table.rows()) {
+    if (row.member == nullptr || row.member->status != admin::MemberState::kFailed) continue;
+    if (!cli::has_all_tags(row.member->tags, choice.tags)) continue;
+    if (std::none_of(row.servers.begin(), row.servers.end(), serves)) continue;
+    errors.push_back(plain_text(name) +
+                     " serves, but does not answer gossip; mend or stop it, or name the other tasks");
+  }
+}
+
 std::optional<cli::Outcome> find_own_task(Client& client, std::vector<cli::TaskRenewal>& tasks) {
   const ControlChoice choice = choose_control_socket(client, false);
   if (choice.failure && choice.candidates.empty()) return choice.failure;
@@ -131,13 +149,16 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
   if (choice.names.empty() && choice.tags.empty() && choice.backend.empty()) return find_own_task(client, tasks);
   ReachableTasks reach;
   if (auto failure = find_reachable(client, choice.names.empty() ? "" : choice.names[0], reach)) return failure;
-  std::vector<admin::SidecarShares> shares;  // This provides each sidecar's default backend and traffic split.
+  admin::ShareAnswer shares;  // This provides each sidecar's default backend and traffic split.
+  std::string why_no_rule;
   if (!choice.backend.empty()) {
     ask_for_unknown_backends(client, choice, reach);
     Client member = client.at(reach.socket);
-    if (auto answer = ShareClient(member, {}).fetch(); answer.ok()) shares = std::move(answer.value().sidecars);
+    auto answer = ShareClient(member, choice.backend).fetch();
+    if (answer.ok()) shares = std::move(answer.value());
+    if (!answer.ok() && answer.error().kind != ErrorKind::kTooOld) why_no_rule = answer.error().message;
   }
-  cli::TaskChoice chosen = cli::choose_tasks(choice, reach.members, reach.servers, shares);
+  cli::TaskChoice chosen = cli::choose_tasks(choice, reach.members, reach.servers, shares.sidecars);
   for (const std::string& warning : chosen.warnings) client.host.print_problem("warning: " + warning);
   // A task without gossip cannot tell whether any sidecar is running, so check on its behalf. If none were running, the
   // task would switch to its new worker's port while HAProxy kept using the old port.
@@ -147,6 +168,13 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
         "no sidecar answers through etcd, so HAProxy might not learn the new workers' ports; start the sidecar, or "
         "name the tasks to renew them anyway");
   }
+  const bool spares_standby = choice.names.empty() && choice.tags.empty();
+  if (spares_standby && !why_no_rule.empty() && chosen.tasks.size() > 1) {
+    chosen.errors.push_back("it is not known which tasks are on standby (" + why_no_rule +
+                            "); try again, or name the tasks");
+  }
+  const cli::TaskTable table(reach.servers, reach.members);
+  if (choice.names.empty()) refuse_silent_tasks(choice, table, chosen.errors);
   if (!chosen.errors.empty()) {
     chosen.errors.emplace_back("nothing was changed");
     return cli::Outcome{cli::kExitFailed, {}, chosen.errors};
@@ -154,8 +182,7 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
   // Skip tasks whose traffic share is 0% (on standby), unless the user selected them by name or tag. A rollback sends
   // traffic back to these tasks, so they must keep running the old program.
   std::set<std::string> spared;
-  if (choice.names.empty() && choice.tags.empty())
-    spared = cli::tasks_on_standby(choice.backend, reach.servers, shares);
+  if (spares_standby) spared = cli::tasks_on_standby(choice.backend, chosen.tasks, table, shares);
   for (const std::string& name : chosen.tasks) {
     tasks.push_back({name, reach.sockets[name]});
     if (!spared.contains(name)) continue;

@@ -32,8 +32,8 @@ inline constexpr std::string_view kHelp =
     "Usage: shoal renew NAME...\n"
     "       shoal renew --backend BACKEND [--tag NAME=VALUE]\n\n"
     "Replaces the workers of running tasks, after you have changed their program on disk. It renews one\n"
-    "task at a time, and returns when HAProxy uses all new workers. At the first failure it stops, and\n"
-    "shows why the new worker failed.\n\n"
+    "task at a time, and returns when all new workers have passed their probation. It stops as soon as\n"
+    "any new worker dies or fails most of its requests, and shows why.\n\n"
     "Examples:\n"
     "  shoal renew --backend web\n"
     "  shoal renew web-1 web-2\n"
@@ -48,12 +48,16 @@ inline constexpr std::string_view kDetails =
     "  NAME is a task's node name, or its server's name in HAProxy. If one task is unknown, attached or\n"
     "  too old, nothing is changed. With etcd alone, the command reaches only the tasks of this host.\n\n"
     "The old worker:\n"
-    "  It serves until the new one is ready, and stays if the new one fails. It is stopped first if its\n"
-    "  port cannot change, or with worker.renewal = \"stop-first\".\n\n"
+    "  It serves until the new one is ready, and takes over again if the new one fails within\n"
+    "  worker.probation (10s). It is stopped first if its port cannot change, or with\n"
+    "  worker.renewal = \"stop-first\".\n\n"
     "For a service manager:\n"
     "  --reload PID              The task with this process id rereads its settings and keyring, and\n"
     "                            renews its worker. If you have set worker.on_hup = \"forward\", the\n"
     "                            worker gets SIGHUP instead.\n\n";
+
+/// This is the default of worker.probation, for --reload, which reads no settings.
+inline constexpr Duration kProbationOfOlderTasks = 10s;
 
 struct Options {
   std::vector<std::string> names;
@@ -103,18 +107,20 @@ inline config::Control configured_control_of(pid_t pid, const CommandContext& co
 }
 
 inline int run(const Options& options, CommandContext& context) {
-  const RenewRun how{options.timeout, !options.names.empty() || (options.tags.empty() && options.backend.empty()),
-                     options.reload_pid != 0};
+  RenewRun how{options.timeout, !options.names.empty() || (options.tags.empty() && options.backend.empty()),
+               options.reload_pid != 0};
   // In a task's unit or container, this command has the task's variables and the worker's user, and runs for seconds.
   reactor::make_undumpable();
   if (how.is_reload) {
     const auto pid = static_cast<pid_t>(options.reload_pid);
+    how.probation = kProbationOfOlderTasks;
     SystemHost host;
     const config::Loaded no_settings;
     Client client(host, no_settings, context.format());
     return print_outcome(run_reload(client, how, pid, [&] { return configured_control_of(pid, context); }));
   }
   return context.with_client([&](Client& client) {
+    how.probation = client.loaded.config.worker.probation;
     std::vector<cli::TaskRenewal> tasks;
     const auto failure = find_tasks_to_renew({"renew", options.names, options.tags, options.backend}, client, tasks);
     return failure ? *failure : run_renew(client, how, std::move(tasks));

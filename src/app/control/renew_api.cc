@@ -75,7 +75,8 @@ void RenewApi::fetch(const admin::RenewRequest& request, const std::string& rece
 bool RenewApi::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   if (handler_ == nullptr || query.name != announce::kSteerQuery) return false;
   const auto asked = announce::decode_renew_query(query.payload.view());
-  if (!asked || asked->action > static_cast<std::uint32_t>(admin::RenewAction::kPoll)) return false;
+  if (!asked || asked->action >= static_cast<std::uint32_t>(admin::RenewAction::kUnknown)) return false;
+  if (asked->action == static_cast<std::uint32_t>(admin::RenewAction::kReload)) return false;
   // Ignore a query from a member that this node has not yet learned of through gossip. The sender will retry.
   if (!query.ref.from_observer && gossip_.members().get(query.source.view()) == nullptr) return true;
 

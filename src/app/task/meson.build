@@ -5,6 +5,7 @@ app_task_sources = files(
   'etcd_registrar.cc',
   'failure_trace.cc',
   'held_lifelines.cc',
+  'probation_watch.cc',
   'renew_handler.cc',
   'service_binds.cc',
   'task_app.cc',
@@ -18,7 +19,7 @@ app_task_sources = files(
   'worker_setup.cc',
 )
 app_task_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_etcd_dep, app_worker_dep, task_dep, announce_dep,
-  etcd_dep, admin_dep, status_dep]
+  etcd_dep, admin_dep, status_dep, cli_dep]
 app_task_lib = static_library('app-task', app_task_sources, implicit_include_directories: false,
   cpp_args: app_task_root + version_args, dependencies: app_task_deps)
 app_task_dep = declare_dependency(link_with: app_task_lib, compile_args: app_task_root, dependencies: app_task_deps)

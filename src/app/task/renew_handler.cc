@@ -20,6 +20,7 @@ std::string renewal_step_text(task::RenewalStage stage) {
     case task::RenewalStage::kQueued: return "waiting for an earlier worker to start or to finish its requests";
     case task::RenewalStage::kStoppingOld: return "stopping the old worker first";
     case task::RenewalStage::kStarting: return "starting the new worker";
+    case task::RenewalStage::kProbation: return "the new worker is on probation";
     case task::RenewalStage::kSwitching:
     case task::RenewalStage::kDone:
     case task::RenewalStage::kFailed: break;
@@ -43,6 +44,8 @@ std::string renewal_fault_text(const task::RenewalProgress& progress, const conf
     case Fault::kUnhealthy: return "the new worker failed its health check (worker.health)";
     case Fault::kNotInRotation: return "HAProxy did not take the new worker into rotation";
     case Fault::kTaskStops: return std::string(admin::kTaskIsStopping);
+    case Fault::kFailsRequests: return "the new worker failed its probation";
+    case Fault::kUndone: return "a command has undone the renewal";
     case Fault::kNone: break;
   }
   return {};
@@ -50,7 +53,7 @@ std::string renewal_fault_text(const task::RenewalProgress& progress, const conf
 
 /// Returns true if the new worker may have exited or hung because the old worker still holds a lock or pid file.
 bool may_have_met_a_lock(const task::RenewalProgress& progress) {
-  return progress.old_serves &&
+  return progress.old_serves && !progress.has_passed_trial &&
          (progress.fault == task::RenewalFault::kExited || progress.fault == task::RenewalFault::kNotReady);
 }
 
@@ -65,17 +68,22 @@ admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std:
   using admin::RenewAction;
   using admin::RenewState;
   for (const Request& known : requests_) {
-    if (known.id == request.id && request.action != RenewAction::kCheck) return report_on(known.generation);
+    if (known.id != request.id || request.action == RenewAction::kCheck) continue;
+    if (request.action == RenewAction::kUndo) task_.undo(known.generation);
+    return report_on(known.generation);
   }
-  if (request.action == RenewAction::kPoll) return {RenewState::kForgotten};
+  if (request.action == RenewAction::kPoll || request.action == RenewAction::kUndo) return {RenewState::kForgotten};
   if (task_.is_stopping()) return {RenewState::kStopping, std::string(admin::kTaskIsStopping)};
   const bool is_reload = request.action == RenewAction::kReload;
   if (config_.task.attach && !is_reload) {
     return {RenewState::kRefused, "it is attached to a server that shoal did not start (task.attach)",
             "run `shoal drain NAME --wait`, restart the server yourself, and run `shoal ready NAME`"};
   }
-  if (request.action == RenewAction::kCheck)
-    return {.state = RenewState::kPossible, .backends = backends_tag_of(config_.task)};
+  if (request.action == RenewAction::kCheck) {
+    return {.state = RenewState::kPossible,
+            .backends = backends_tag_of(config_.task),
+            .lacks_hold = task_.lacks_hold() ? std::optional(true) : std::nullopt};
+  }
   if (requests_.size() == kRenewRequestsKept) requests_.erase(requests_.begin());
   requests_.push_back({request.id, begin(is_reload, from)});
   return report_on(requests_.back().generation);
@@ -103,7 +111,9 @@ admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
   }
   const task::RenewalProgress progress = task_.progress(generation);
   if (progress.is_over()) return {admin::RenewState::kForgotten};
-  return {admin::RenewState::kRunning, renewal_step_text(progress.stage)};
+  admin::RenewReport report{admin::RenewState::kRunning, renewal_step_text(progress.stage)};
+  if (progress.stage == task::RenewalStage::kProbation) report.probation_ms = to_ms(config_.worker.probation);
+  return report;
 }
 
 void RenewHandler::on_ended(const task::RenewalProgress& progress, const status::WorkerTrouble& trouble) {
@@ -112,14 +122,27 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   admin::RenewReport& report = ended_.back().report;
   if (progress.stage == task::RenewalStage::kDone) {
     for (std::size_t i = 0; i < config_.task.services.size(); ++i) report.ports.push_back(task_.port(i));
+    report.probation_ms = to_ms(config_.worker.probation);
+    if (config_.task.warm_up > Duration{}) report.warm_up_ms = to_ms(task_.warm_up_left());
     return;
   }
   report.state = admin::RenewState::kFailed;
   report.reason = renewal_fault_text(progress, config_.worker);
   if (progress.fault == task::RenewalFault::kTaskStops) return;
   report.old_worker_serves = progress.old_serves;
-  if (!trouble.seen.empty()) report.reason.append(": ").append(trouble.seen);
+  if (progress.fault == task::RenewalFault::kUndone) {
+    report.is_undone = true;
+    report.output = task_.last_output();
+    return;
+  }
+  const bool fails_requests = progress.fault == task::RenewalFault::kFailsRequests;
+  if (!trouble.seen.empty()) report.reason.append(fails_requests ? ": it " : ": ").append(trouble.seen);
   report.fix = trouble.fix;
+  // Without an old worker to go back to, the supervisor has logged nothing.
+  if (fails_requests && !progress.old_serves) {
+    log_.error("the new worker has failed its probation, and no old worker is left",
+               {{"reason", report.reason}, {"fix", "put a working program in place, and renew again"}});
+  }
   if (may_have_met_a_lock(progress)) {
     report.fix.append(report.fix.empty() ? "" : "; ");
     report.fix.append(admin::kLockHint).append(" keeps the application from running twice, restart the task with ");

@@ -25,6 +25,10 @@ class RenewHandler {
     /// Requests a fresh worker, and returns the generation that it will have. May call on_ended() before returning.
     std::function<std::uint32_t()> request;
     std::function<task::RenewalProgress(std::uint32_t generation)> progress;
+    /// Goes back to the old worker if that is still possible. May call on_ended() before returning.
+    std::function<void(std::uint32_t generation)> undo;
+    std::function<Duration()> warm_up_left;
+    std::function<bool()> lacks_hold;  // See admin::RenewReport::lacks_hold.
     /// Rereads the settings and the keyring.
     std::function<void()> reread;
     std::function<void()> forward_hup;

@@ -472,7 +472,17 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                   return ticket;
                 },
             .progress = [this](std::uint32_t ticket) { return renewal_.renewer().progress(ticket); },
-            .reread = [this] { reread(); },
+            .undo =
+                [this](std::uint32_t ticket) {
+                  drive_supervisor([&](Instant now) { renewal_.renewer().undo(now, ticket, supervisor_out_); });
+                },
+            .warm_up_left = [this] { return renewal_.warm_up_left(); },
+            .lacks_hold = [this] { return renewal_.lacks_hold(); },
+            .reread =
+                [this] {
+                  reread();
+                  renewal_.on_reload();
+                },
             .forward_hup = [this] { forward(SIGHUP); },
             .port = [this](std::size_t service) { return services_.port(service); },
             .last_output = [this] { return workers_->last_output(); }};
@@ -545,6 +555,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void take_health(Instant now, bool healthy) {
     if (healthy && statements_.is_stopped(0)) return;
     if (healthy) return supervisor_.on_healthy(now, supervisor_out_);
+    if (renewal_.on_unhealthy(supervisor_out_)) return;
     if (config_.worker.health_action == config::HealthAction::kWithdraw) {
       return supervisor_.on_unhealthy(now, supervisor_out_);
     }
@@ -635,7 +646,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskStatements statements_{parts_};
   TaskDrain drain_{parts_};
   TaskDeparture departure_{parts_, statements_, drain_};
-  TaskRenewal renewal_{parts_, drain_, [this] { step_renewal(); }};
+  TaskRenewal renewal_{parts_, drain_, {control_.api(), gossip_}, [this] { step_renewal(); }};
   RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.

@@ -20,11 +20,19 @@ constexpr std::size_t kKeptPortsMax = 8;
 
 }  // namespace
 
-TaskRenewal::TaskRenewal(const TaskParts& task, TaskDrain& drain, std::function<void()> on_due)
-    : task_(task), drain_(drain), renewer_(task.supervisor), timer_(task.loop, std::move(on_due)) {}
+TaskRenewal::TaskRenewal(const TaskParts& task, TaskDrain& drain, ProbationWatch::Cluster cluster,
+                         std::function<void()> on_due)
+    : task_(task),
+      drain_(drain),
+      renewer_(task.supervisor, task.config.worker.probation),
+      probation_(task, renewer_, cluster),
+      timer_(task.loop, std::move(on_due)) {}
 
 void TaskRenewal::step(task::SupervisorOutbox& out) {
   using Check = task::Renewer::Check;
+  probation_.poll(may_have_company_);
+  if (probation_.awaits_baseline() && task_.supervisor.can_renew()) return;
+  if (task_.supervisor.has_fallback() && has_unhealthy_service() && on_unhealthy(out)) return;
   if (needs_roll_call() && roll_call_.readers() == Readers::kUnasked) return task_.etcd.call_roll(roll_call_);
   announce::MoveProgress move = move_progress();
   if (task_.supervisor.has_fallback() && move.stage >= announce::MoveStage::kDraining &&
@@ -41,7 +49,8 @@ void TaskRenewal::step(task::SupervisorOutbox& out) {
                          : move.stage == announce::MoveStage::kMoving ? Check::kPending
                                                                       : Check::kPassed,
                  .is_former_port_idle = is_former_port_idle(move.stage),
-                 .holds_requests = task_.announcements.holds_requests()},
+                 .holds_requests = task_.announcements.holds_requests(),
+                 .fails_requests = probation_.casualty().has_value()},
                 out);
 }
 
@@ -51,9 +60,10 @@ task::RenewalWay TaskRenewal::way() const {
   const Announcements& gossip = task_.announcements;
   // If workers inherit their socket from shoal, the old and the new worker can safely share it. Prefer a new port over
   // sharing only if every HAProxy's sidecar can confirm the switch.
-  if (task_.services.first().is_passed())
-    return gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on() ? allowed
-                                                                                    : task::RenewalWay::kSameSocket;
+  if (task_.services.first().is_passed()) {
+    const bool can_move = !keeps_port_ && gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on();
+    return can_move ? allowed : task::RenewalWay::kSameSocket;
+  }
   if (task_.etcd.is_on() && roll_call_.readers() != Readers::kAllFollow && !has_only_gossip_sidecars())
     return task::RenewalWay::kStopFirst;
   // Use a new port even if no sidecar is running. Stopping the old worker first would lose requests, because no sidecar
@@ -65,11 +75,19 @@ bool TaskRenewal::needs_roll_call() const {
   const task::RenewalStage serving = renewer_.progress(task_.supervisor.generation()).stage;
   return task_.etcd.is_on() && renewer_.is_renewing() && task_.supervisor.can_renew() &&
          serving != task::RenewalStage::kStarting && serving != task::RenewalStage::kSwitching &&
-         task_.services.renewal_way() == task::RenewalWay::kNewPort && !task_.services.first().is_passed();
+         serving != task::RenewalStage::kProbation && task_.services.renewal_way() == task::RenewalWay::kNewPort &&
+         !task_.services.first().is_passed();
 }
 
 bool TaskRenewal::has_only_gossip_sidecars() const {
   return roll_call_.readers() <= Readers::kNone && task_.announcements.sidecars_here() > 0;
+}
+
+bool TaskRenewal::has_unhealthy_service() const {
+  for (std::size_t i = 0; i < task_.services.size(); ++i) {
+    if (!task_.services.is_healthy(i)) return true;
+  }
+  return false;
 }
 
 announce::MoveProgress TaskRenewal::move_progress() const {
@@ -94,9 +112,21 @@ bool TaskRenewal::is_former_port_idle(announce::MoveStage stage) {
 }
 
 void TaskRenewal::on_sighup(task::SupervisorOutbox& out) {
-  if (task_.services.first().is_passed() && way() != task::RenewalWay::kStopFirst)
+  const bool has_probation = task_.config.worker.probation > Duration{};
+  if (!has_probation && task_.services.first().is_passed() && way() != task::RenewalWay::kStopFirst)
     return task_.supervisor.renew(task_.loop.now(), out);
+  // Without a sidecar, whoever uses the worker would not learn of a new port.
+  keeps_port_ = task_.announcements.sidecars_here() == 0;
+  may_have_company_ = true;
   static_cast<void>(renewer_.request());
+}
+
+bool TaskRenewal::on_unhealthy(task::SupervisorOutbox& out) {
+  health_fault_ = task_.services.worker_fault();
+  if (!renewer_.on_unhealthy(task_.loop.now(), out)) return false;
+  // The checks start afresh. On a shared socket, their failures would otherwise count against the old worker.
+  task_.services.follow(0, 0);
+  return true;
 }
 
 void TaskRenewal::on_worker_ready(std::uint32_t generation, task::SupervisorOutbox& out) {
@@ -125,6 +155,11 @@ void TaskRenewal::on_worker_gone(std::uint32_t generation) {
 
 void TaskRenewal::follow(const task::SupervisorOutbox& out) {
   renewer_.observe(out);
+  if (!renewer_.is_renewing()) may_have_company_ = keeps_port_ = false;
+  const task::RenewalStage stage = renewer_.progress(renewer_.current_ticket()).stage;
+  if (stage == task::RenewalStage::kStarting) health_fault_.clear();
+  if (stage == task::RenewalStage::kStarting || stage == task::RenewalStage::kSwitching)
+    serves_since_ = task_.loop.now();
   newest_served_ = std::max(newest_served_, task_.supervisor.generation());
   task_.announcements.hold_requests(renewer_.is_between_workers());
   // Between renewals, forget which sidecars support a port change, so that the next renewal asks them again.
@@ -149,9 +184,21 @@ const TrialCheck* TaskRenewal::open_check() const {
 
 status::WorkerTrouble TaskRenewal::trouble_of(const task::RenewalProgress& outcome) const {
   using Fault = task::RenewalFault;
+  if (outcome.fault == Fault::kFailsRequests && probation_.casualty()) return {probation_.casualty()->what, {}};
+  if (outcome.fault == Fault::kUnhealthy && !health_fault_.empty()) return {health_fault_, {}};
+  if (outcome.fault == Fault::kExited && outcome.has_passed_trial) return {};
   if (outcome.fault == Fault::kExited || outcome.fault == Fault::kNotReady) return task_.workers.trouble();
   if (outcome.fault == Fault::kUnhealthy && open_check() != nullptr) return {open_check()->failure(), {}};
   return {outcome.fault == Fault::kNotInRotation ? move_obstacle_ : std::string(), {}};
+}
+
+bool TaskRenewal::lacks_hold() const {
+  return task_.services.renewal_way() == task::RenewalWay::kStopFirst && task_.announcements.sidecars_here() > 0 &&
+         !task_.announcements.holds_requests();
+}
+
+Duration TaskRenewal::warm_up_left() const {
+  return std::max(Duration{}, serves_since_ + task_.config.task.warm_up - task_.loop.now());
 }
 
 task::Supervisor::State TaskRenewal::shown_state() const {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "app/task/probation_watch.h"
 #include "app/task/task_drain.h"
 #include "app/task/task_parts.h"
 #include "app/task/trial_check.h"
@@ -22,11 +23,15 @@ class TaskRenewal {
  public:
   /// `on_due` is called periodically during a renewal. It must call step(), and execute the actions that step() puts in
   /// `out`.
-  TaskRenewal(const TaskParts& task, TaskDrain& drain, std::function<void()> on_due);
+  TaskRenewal(const TaskParts& task, TaskDrain& drain, ProbationWatch::Cluster cluster, std::function<void()> on_due);
 
   [[nodiscard]] task::Renewer& renewer() { return renewer_; }
   void step(task::SupervisorOutbox& out);
   void on_sighup(task::SupervisorOutbox& out);
+  /// Call this before a service manager's reload requests a renewal. Such a reload may reach many tasks at once.
+  void on_reload() { may_have_company_ = true; }
+  /// Call this when worker.health starts to fail. Returns true if that has ended a renewal and needs no other reaction.
+  [[nodiscard]] bool on_unhealthy(task::SupervisorOutbox& out);
   void on_worker_ready(std::uint32_t generation, task::SupervisorOutbox& out);
   /// Releases the exited worker's ports. If an HAProxy may still send requests to them, they stay reserved instead, so
   /// that no other program receives those requests.
@@ -36,6 +41,10 @@ class TaskRenewal {
 
   /// Returns details of why a renewal has just failed, beyond the fault code in `outcome`.
   [[nodiscard]] status::WorkerTrouble trouble_of(const task::RenewalProgress& outcome) const;
+  /// Returns true if a renewal would stop the worker first, and some HAProxy cannot let requests wait meanwhile.
+  [[nodiscard]] bool lacks_hold() const;
+  /// Returns how much of task.warm_up the serving worker of a renewal has yet to run.
+  [[nodiscard]] Duration warm_up_left() const;
   /// Returns the supervisor state to show in health and status reports. While a renewal stops the old worker, kEnding
   /// is shown as kChanging, so that the planned stop does not look like a crash.
   [[nodiscard]] task::Supervisor::State shown_state() const;
@@ -49,12 +58,18 @@ class TaskRenewal {
   [[nodiscard]] bool has_only_gossip_sidecars() const;
   /// Returns the first of the new worker's health checks that is pending or has failed, or null if all have passed.
   [[nodiscard]] const TrialCheck* open_check() const;
+  [[nodiscard]] bool has_unhealthy_service() const;
   [[nodiscard]] announce::MoveProgress move_progress() const;
   [[nodiscard]] bool is_former_port_idle(announce::MoveStage stage);
 
   const TaskParts& task_;
   TaskDrain& drain_;
   task::Renewer renewer_;
+  ProbationWatch probation_;
+  bool may_have_company_ = false;  // See ProbationWatch::poll.
+  bool keeps_port_ = false;        // True if SIGHUP has asked for a renewal on the same socket.
+  Instant serves_since_{};         // The new worker has had all of the task's requests since this time.
+  std::string health_fault_;       // This says why worker.health failed during the probation.
   etcd::RollCall roll_call_;
   reactor::Timer timer_;
   std::vector<std::unique_ptr<TrialCheck>> checks_;  // This holds one health check per service, created on first use.

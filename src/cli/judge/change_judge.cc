@@ -35,10 +35,10 @@ void ChangeJudge::on_snapshot(Instant now, const ClusterSnapshot& snapshot) {
   }
 }
 
-void ChangeJudge::watch(const std::string& task) { watched_.try_emplace(task); }
+void ChangeJudge::watch(const std::string& task, double part) { watched_[task].part = part; }
 
 void ChangeJudge::begin_again() {
-  for (auto& [name, watched] : watched_) watched = {};
+  for (auto& [name, watched] : watched_) watched = {watched.part, watched.was_healthy, kNever, {}};
   casualty_.reset();
 }
 
@@ -62,7 +62,8 @@ ChangeJudge::Life ChangeJudge::life_of(const TaskRow& row) {
     if (server.state == State::kGone) continue;
     life.runs = true;
     life.is_healthy = life.is_healthy || server.state == State::kServing || server.state == State::kStandby;
-    is_kept_out = is_kept_out || server.by_hand || server.is_backend_in_maintenance;
+    // A list with a doubt, as when HAProxy is not running, says nothing about the task.
+    is_kept_out = is_kept_out || !each.sidecar->doubt.empty() || server.by_hand || server.is_backend_in_maintenance;
     if (server.tags && row.member == nullptr) take_tags(*server.tags);
   }
   life.is_unhealthy = life.runs && !life.is_healthy && !is_kept_out;
@@ -118,7 +119,9 @@ void ChangeJudge::judge_life(Instant now, const std::string& name, const TaskRow
   }
   if (!life.runs && last.runs) return report(Casualty::Kind::kEnded, name, "has ended");
   const auto is_common = [this](const ServerAtSidecar& each) { return old_versions_[each.server->pool].is_unhealthy; };
-  const bool counts = life.is_unhealthy && std::none_of(row.servers.begin(), row.servers.end(), is_common);
+  watched.was_healthy = watched.was_healthy || last.is_healthy;
+  const bool counts =
+      watched.was_healthy && life.is_unhealthy && std::none_of(row.servers.begin(), row.servers.end(), is_common);
   watched.unhealthy_since = counts ? earlier(watched.unhealthy_since, now) : kNever;
   if (!counts || now - watched.unhealthy_since < kUnhealthyTime) return;
   for (const ServerAtSidecar& each : row.servers) {
@@ -131,7 +134,7 @@ void ChangeJudge::judge_life(Instant now, const std::string& name, const TaskRow
 void ChangeJudge::judge_requests(const std::string& name, const TaskRow& row, const Watched& watched) {
   for (const auto& [backend, tally] : watched.requests) {
     const OldVersion& old = old_versions_[backend];
-    if (tally.fails_most(std::max(old.window.failure_rate(), old.latest.failure_rate()))) {
+    if (tally.fails_most(std::max(old.window.failure_rate(), old.latest.failure_rate()), watched.part)) {
       return report(Casualty::Kind::kFailsRequests, name, "fails most of its requests");
     }
   }

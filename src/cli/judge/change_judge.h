@@ -42,7 +42,8 @@ class ChangeJudge {
   void on_snapshot(Instant now, const ClusterSnapshot& snapshot);
   /// Judges the task from the latest snapshot on, or from the first snapshot that has it. Whatever happened to the task
   /// up to that snapshot does not count.
-  void watch(const std::string& task);
+  /// `part` is the fraction of the task's requests that its new version gets.
+  void watch(const std::string& task, double part = 1);
   /// Drops the casualty, and all that has counted against the watched tasks so far.
   void begin_again();
   /// Stops judging the task, and drops the casualty if it is this task.
@@ -61,6 +62,8 @@ class ChangeJudge {
     std::string crashes;        // This is the value of share::kCrashesTag.
   };
   struct Watched {
+    double part = 1;
+    bool was_healthy = false;  // A task that HAProxy did not use before the change either has not turned unhealthy.
     Instant unhealthy_since = kNever;
     std::map<std::string, RequestTally> requests;  // The keys are backends.
   };

@@ -26,12 +26,13 @@ void RequestTally::limit(double most) {
   if (requests > most) *this = {most, failure_rate() * most};
 }
 
-bool RequestTally::fails_most(double old_failure_rate) const {
+bool RequestTally::fails_most(double old_failure_rate, double part) const {
   const double excused = old_failure_rate * requests;
   const double own = failures - excused;
   // The old rate is itself an estimate. If it is high, the few requests that it leaves prove nothing.
   if (old_failure_rate > 0.5) return false;
-  return own >= (failures >= requests ? kFailuresLeastWithoutSuccess : kFailuresLeast) && 2 * own > requests - excused;
+  return own >= (failures >= requests ? kFailuresLeastWithoutSuccess : kFailuresLeast) &&
+         2 * own > (requests - excused) * part;
 }
 
 RequestTally RequestMeter::take(Instant now, const std::string& sidecar, const admin::Server& server) {

@@ -20,8 +20,8 @@ struct RequestTally {
   void limit(double most);
   [[nodiscard]] double failure_rate() const { return requests > 0 ? failures / requests : 0; }
   /// Returns true if more than half of the requests failed that a version with `old_failure_rate` would have served.
-  /// A few stray errors never suffice.
-  [[nodiscard]] bool fails_most(double old_failure_rate) const;
+  /// A few stray errors never suffice. If the new version got only a `part` of the requests, only that part counts.
+  [[nodiscard]] bool fails_most(double old_failure_rate, double part = 1) const;
 };
 
 class RequestMeter {

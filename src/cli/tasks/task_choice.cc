@@ -120,9 +120,7 @@ std::string_view value_in(const admin::TagPairs& tags, std::string_view name) {
   return found == tags.end() ? std::string_view() : found->second;
 }
 
-bool has_zero_share(const share::Rule& rule, const admin::Server& server) {
-  if (!server.tags) return false;
-  const admin::TagPairs& tags = *server.tags;
+bool has_zero_share(const share::Rule& rule, const admin::TagPairs& tags) {
   return rule.wanted(rule.side_of([&tags](std::string_view name) { return value_in(tags, name); })) == 0;
 }
 
@@ -137,7 +135,8 @@ bool is_served_only_by_standby(const admin::BackendShares& backend, const TaskTa
     for (const auto& [sidecar, server] : task.servers) {
       if (server->pool != backend.backend || server->proxies_in_rotation + server->proxies_standby == 0) continue;
       if (server->backup > 0) continue;
-      if (!std::binary_search(tasks.begin(), tasks.end(), name) || !has_zero_share(rule, *server)) return false;
+      if (!std::binary_search(tasks.begin(), tasks.end(), name)) return false;
+      if (!server->tags || !has_zero_share(rule, *server->tags)) return false;
       is_served = true;
     }
   }
@@ -199,26 +198,35 @@ TaskChoice choose_tasks(const SteerOptions& command, const std::vector<admin::Me
   return out;
 }
 
-std::set<std::string> tasks_on_standby(const std::string& backend, const std::vector<admin::Server>& servers,
-                                       const std::vector<admin::SidecarShares>& shares) {
+std::set<std::string> tasks_on_standby(const std::string& backend, const std::vector<std::string>& tasks,
+                                       const TaskTable& table, const admin::ShareAnswer& shares) {
   share::Rule rule;
-  for (const admin::SidecarShares& sidecar : shares) {
+  for (const admin::SidecarShares& sidecar : shares.sidecars) {
     const admin::BackendShares* const own = backend_at(sidecar, backend);
     if (own != nullptr && rule.empty() && !share::parse_rule(own->rule, rule).empty()) rule = {};
   }
-  const TaskTable table(servers);
-  std::set<std::string> tasks;
-  bool other_serves = false;
-  for (const admin::Server& server : servers) {
-    if (server.pool != backend || server.backup > 0 || server.state == admin::ServerState::kGone) continue;
-    if (has_zero_share(rule, server)) {
-      tasks.insert(table.task_of(server));
-    } else if (server.proxies_in_rotation > 0) {
-      other_serves = true;
+  // Members keep the rule too, so it is known even while no sidecar responds.
+  if (rule.empty() && !share::parse_rule(shares.rule, rule).empty()) rule = {};
+  std::set<std::string> spared;
+  bool has_other_version = false;
+  for (const std::string& name : tasks) {
+    const TaskRow& row = table.row(name);
+    const admin::TagPairs* tags = row.member != nullptr ? &row.member->tags : nullptr;
+    bool is_backup = false;
+    for (const auto& [sidecar, server] : row.servers) {
+      if (server->pool != backend) continue;
+      is_backup = is_backup || server->backup > 0;
+      if (server->tags && server->state != admin::ServerState::kGone) tags = &*server->tags;
+    }
+    if (is_backup) continue;
+    if (tags != nullptr && has_zero_share(rule, *tags)) {
+      spared.insert(name);
+    } else {
+      has_other_version = true;
     }
   }
-  if (!other_serves) tasks.clear();
-  return tasks;
+  if (!has_other_version) spared.clear();
+  return spared;
 }
 
 std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,

@@ -31,11 +31,11 @@ struct TaskChoice {
                                       const std::vector<admin::Server>& servers,
                                       const std::vector<admin::SidecarShares>& shares);
 
-/// Returns the tasks whose version is set to get 0% of the backend's requests, provided that a version with more than
-/// 0% is in rotation. Backup servers are ignored.
-[[nodiscard]] std::set<std::string> tasks_on_standby(const std::string& backend,
-                                                     const std::vector<admin::Server>& servers,
-                                                     const std::vector<admin::SidecarShares>& shares);
+/// Returns those of the backend's `tasks` whose version is set to get 0% of its requests, provided that one of the
+/// tasks has a version with more. Only the rule and the tags count, because a maintenance or a restart changes the
+/// servers' states but not which version a rollback needs. Backup servers are ignored.
+[[nodiscard]] std::set<std::string> tasks_on_standby(const std::string& backend, const std::vector<std::string>& tasks,
+                                                     const TaskTable& table, const admin::ShareAnswer& shares);
 
 /// Returns the backends that would have no server left if `names` were taken out of rotation, each with the tasks that
 /// it would lose. `names` holds node names or server names, and must be sorted. Finds nothing if `servers` was reported

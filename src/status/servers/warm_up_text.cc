@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "admin/servers.h"
 #include "sidecar/rotation/warm_ups.h"
 
 namespace shoal::status {
@@ -17,7 +18,7 @@ std::string warm_up_text(const sidecar::Core& core, const sidecar::TaskRecord& r
     if (!obstacle.empty()) return "task.warm_up has no effect: " + std::string(obstacle);
     if (!server->warm_up.is_warming()) continue;
     const int percent = std::max(1, static_cast<int>(100 * server->warm_up.level()));
-    return "it is warming up, at " + std::to_string(percent) + "% of its weight (task.warm_up)";
+    return std::string(admin::kIsWarmingUp) + ", at " + std::to_string(percent) + "% of its weight (task.warm_up)";
   }
   return {};
 }

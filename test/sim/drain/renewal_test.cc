@@ -3,6 +3,7 @@
 // SIGHUPs, crashes and a stop request arrive at random times.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <string>
@@ -19,9 +20,18 @@ using task::RenewalWay;
 using task::Renewer;
 using Out = task::SupervisorOutbox;
 
-enum class Flaw : std::uint8_t { kNone, kMissing, kNeverReady, kDiesEarly, kUnhealthy, kUnreachable, kCount };
+enum class Flaw : std::uint8_t {
+  kNone,
+  kMissing,
+  kNeverReady,
+  kDiesEarly,
+  kUnhealthy,
+  kFailsRequests,
+  kUnreachable,
+  kCount
+};
 /// A Defect is a deliberately injected bug that the simulation must detect.
-enum class Defect : std::uint8_t { kNone, kIgnoresMove, kIgnoresRequests, kIgnoresHealth };
+enum class Defect : std::uint8_t { kNone, kIgnoresMove, kIgnoresRequests, kIgnoresHealth, kIgnoresErrors };
 
 class Renewals {
  public:
@@ -30,6 +40,7 @@ class Renewals {
         rng_(seed),
         way_(static_cast<RenewalWay>(rng_.below(std::uint64_t{3}))),
         has_incidents_(rng_.one_in(2)),
+        probation_(rng_.one_in(3) ? 0s : 10s),
         supervisor_({.ready_timeout = 5s, .restart = static_cast<task::Restart>(rng_.below(std::uint64_t{3}))},
                     rng_.fork(), Instant{}) {}
 
@@ -60,12 +71,16 @@ class Renewals {
   }
 
   void incident() {
-    switch (has_incidents_ ? rng_.below(std::uint64_t{8}) : 7) {
+    switch (has_incidents_ ? rng_.below(std::uint64_t{9}) : 8) {
       case 0: return end(supervisor_.generation());
       case 1: return end(supervisor_.former());
       case 2: return drive([&](Out& out) { supervisor_.restart_worker(now(), out); });
-      case 3: return drive([&](Out& out) { supervisor_.on_unhealthy(now(), out); });
+      case 3:
+        return drive([&](Out& out) {
+          if (!renewer_.on_unhealthy(now(), out)) supervisor_.on_unhealthy(now(), out);
+        });
       case 4: return drive([&](Out& out) { way_ == RenewalWay::kStopFirst ? void() : supervisor_.renew(now(), out); });
+      case 5: return drive([&](Out& out) { renewer_.undo(now(), renewer_.current_ticket(), out); });
       default:
         if (!supervisor_.is_stopping()) asked_at_.try_emplace(renewer_.request(), now());
     }
@@ -91,7 +106,10 @@ class Renewals {
             .health = is_sick ? Renewer::Check::kFailed : Renewer::Check::kPassed,
             .move = has_moved ? Renewer::Check::kPassed : Renewer::Check::kPending,
             .is_former_port_idle = has_moved && is_idle,
-            .holds_requests = rng_.one_in(4)};
+            .holds_requests = rng_.one_in(4),
+            .fails_requests =
+                workers_[renewer_.is_exposed() ? renewer_.current_ticket() : 0].flaw == Flaw::kFailsRequests &&
+                defect_ != Defect::kIgnoresErrors && rng_.one_in(2)};
   }
 
   void drive(const std::function<void(Out&)>& input) {
@@ -126,13 +144,15 @@ class Renewals {
     const Flaw limit = worker.has_own_port ? Flaw::kCount : Flaw::kUnreachable;
     if (generation > 1 && rng_.one_in(2))
       worker.flaw = static_cast<Flaw>(rng_.below(static_cast<std::uint64_t>(limit)));
+    if (worker.flaw == Flaw::kFailsRequests && probation_ == Duration{}) worker.flaw = Flaw::kNone;
     worker.is_alive = worker.flaw != Flaw::kMissing;
     timeline_.after({}, [this, generation, &worker] {
       if (!worker.is_alive) return drive([&](Out& out) { renewer_.on_worker_failed(now(), generation, 127, out); });
       drive([&](Out& out) { supervisor_.on_worker_started(now(), generation, out); });
     });
     const Duration ready = 1ms + rng_.below(Duration(2s));
-    const Duration watched = Renewer::kTrial + (worker.has_own_port ? Renewer::kStandBy : 0s);
+    const Duration watched =
+        std::max<Duration>(probation_ - 1s, Renewer::kTrial + (worker.has_own_port ? Renewer::kStandBy : 0s));
     if (worker.flaw == Flaw::kDiesEarly)
       timeline_.after(rng_.below(ready + watched), [this, generation] { end(generation); });
     timeline_.after(ready, [this, generation, &worker] {
@@ -171,9 +191,10 @@ class Renewals {
   // Enables random crashes, restarts, health failures and SIGHUPs. If this is false, only the new worker's Flaw can
   // make a renewal fail.
   const bool has_incidents_;
+  const Duration probation_;
   Timeline timeline_;
   task::Supervisor supervisor_;
-  Renewer renewer_{supervisor_};
+  Renewer renewer_{supervisor_, probation_};
   std::map<std::uint32_t, Process> workers_;
   std::map<std::uint32_t, Instant> asked_at_;  // Maps each unfinished renewal to the time when it was requested.
   std::uint32_t announced_ = 0;
@@ -193,7 +214,8 @@ TEST_CASE("every requested renewal gets a true outcome, and a failed one leaves 
 }
 
 TEST_CASE("canary: each defect in a renewal's wiring is found") {
-  for (const Defect defect : {Defect::kIgnoresMove, Defect::kIgnoresRequests, Defect::kIgnoresHealth}) {
+  for (const Defect defect :
+       {Defect::kIgnoresMove, Defect::kIgnoresRequests, Defect::kIgnoresHealth, Defect::kIgnoresErrors}) {
     std::uint64_t seed = 1;
     while (seed < 200 && Renewals(seed, defect).run().empty()) ++seed;
     CHECK_MESSAGE(seed < 200, "defect " << static_cast<int>(defect));

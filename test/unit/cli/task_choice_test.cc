@@ -188,19 +188,20 @@ TEST_CASE("servers get a column of tags only if one has any, and tags stay text"
   CHECK_FALSE(read[1].tags.has_value());
 }
 
-TEST_CASE("a task at 0% is on standby while another version serves, unless it is a backup") {
+TEST_CASE("a task at 0% is on standby while another version runs, unless it is a backup") {
   std::vector<admin::Server> rows = {server("new", "web"), server("old", "web"), server("backup", "web")};
   rows[0].tags = admin::TagPairs{{"version", "v2"}};
   rows[1].tags = rows[2].tags = admin::TagPairs();
   rows[2].backup = 1;
-  std::vector<admin::SidecarShares> shares(1);
-  shares[0].backends.emplace_back().backend = "web";
-  shares[0].backends[0].exists = true;
-  CHECK(tasks_on_standby("web", rows, shares).empty());
-  shares[0].backends[0].rule = "version=v2 100%";
-  CHECK(tasks_on_standby("web", rows, shares) == std::set<std::string>{"old"});
-  rows[0].proxies_in_rotation = 0;
-  CHECK(tasks_on_standby("web", rows, shares).empty());
+  const TaskTable table(rows);
+  admin::ShareAnswer shares;
+  const std::vector<std::string> all = {"backup", "new", "old"};
+  CHECK(tasks_on_standby("web", all, table, shares).empty());
+  shares.rule = "version=v2 100%";
+  CHECK(tasks_on_standby("web", all, table, shares) == std::set<std::string>{"old"});
+  rows[0].proxies_in_rotation = 0;  // A maintenance has this effect.
+  CHECK(tasks_on_standby("web", all, table, shares) == std::set<std::string>{"old"});
+  CHECK(tasks_on_standby("web", {"backup", "old"}, table, shares).empty());
 }
 
 }  // namespace shoal::cli::task_choice_test

@@ -10,6 +10,8 @@ namespace {
 
 /// The worker of generation 1 serves, and an operator has just requested a renewal.
 struct Requested {
+  explicit Requested(Duration probation = {}) : renewer(trace.supervisor, probation) {}
+
   /// Shows the supervisor's effects to the renewer, and then adds them to the trace.
   void settle() {
     renewer.observe(trace.out);
@@ -35,9 +37,21 @@ struct Requested {
   [[nodiscard]] RenewalProgress progress() const { return renewer.progress(ticket); }
 
   Trace trace = serving();
-  Renewer renewer{trace.supervisor};
+  Renewer renewer;
   Renewer::Facts facts;
   std::uint32_t ticket = renewer.request();
+};
+
+struct WithProbation : Requested {
+  WithProbation() : Requested(10s) {}
+
+  void begin_probation(RenewalWay way) {
+    begin_trial(way);
+    step_after(Renewer::kTrial);
+    step_after({});
+    REQUIRE(progress().stage == RenewalStage::kProbation);
+    static_cast<void>(trace.take());
+  }
 };
 
 }  // namespace
@@ -114,6 +128,52 @@ TEST_CASE_FIXTURE(Requested, "the task's stop ends a renewal that has not begun"
   trace.supervisor.request_stop(trace.now, trace.out);
   settle();
   CHECK(progress().fault == RenewalFault::kTaskStops);
+}
+
+TEST_CASE_FIXTURE(WithProbation, "the old worker stands by for the probation, even if a sidecar goes away meanwhile") {
+  begin_probation(RenewalWay::kNewPort);
+  step_after(2s);
+  facts.move = Renewer::Check::kPending;
+  step_after(8s - 1ms);
+  CHECK(trace.supervisor.has_fallback());
+  step_after(1ms);
+  CHECK(progress().stage == RenewalStage::kDone);
+}
+
+TEST_CASE_FIXTURE(WithProbation, "the old worker takes over from one that fails its requests") {
+  SUBCASE("on a new port") { begin_probation(RenewalWay::kNewPort); }
+  SUBCASE("on the same socket") { begin_probation(RenewalWay::kSameSocket); }
+  facts.fails_requests = true;
+  step_after(5s);
+  CHECK(progress().fault == RenewalFault::kFailsRequests);
+  CHECK(progress().old_serves);
+  CHECK(trace.supervisor.generation() == 1);
+}
+
+TEST_CASE_FIXTURE(WithProbation, "a command can undo only its own renewal, and only while the old worker runs") {
+  begin_probation(RenewalWay::kNewPort);
+  renewer.undo(trace.now, ticket + 1, trace.out);
+  CHECK_FALSE(progress().is_over());
+  SUBCASE("it runs") {
+    renewer.undo(trace.now, ticket, trace.out);
+    CHECK(progress().fault == RenewalFault::kUndone);
+  }
+  SUBCASE("it has crashed") {
+    renewer.on_worker_exit(trace.now, 1, {false, 3}, trace.out);
+    settle();
+    renewer.undo(trace.now, ticket, trace.out);
+    step_after(10s);
+    CHECK(progress().stage == RenewalStage::kDone);
+  }
+}
+
+TEST_CASE_FIXTURE(WithProbation, "on a shared socket a failed health check stops the new worker, not the task") {
+  begin_probation(RenewalWay::kSameSocket);
+  CHECK(renewer.on_unhealthy(trace.now, trace.out));
+  settle();
+  CHECK(trace.take() == "signal 15 of 2");
+  CHECK(trace.supervisor.is_serving());
+  CHECK_FALSE(renewer.on_unhealthy(trace.now, trace.out));
 }
 
 }  // namespace shoal::task::renewer_test

@@ -159,7 +159,7 @@ def test_a_task_ends_in_time_though_its_log_is_never_read(scene):
 def test_two_generations_of_a_wrapped_worker_are_told_apart(scene):
     out, err = Reader(scene, "out", keep=True), Reader(scene, "err", keep=True)
     task = talking_task(scene, "renewed", out, err, ["--say", "here\\n", "--last", "gone", "--accept"],
-                        more={"worker": {"log": "wrap", "ready": "delay:100ms"}})
+                        more={"worker": {"log": "wrap", "ready": "delay:100ms", "probation": "0s"}})
 
     def said(word):
         return [e["pid"] for e in records(bytes(err.data).rpartition(b"\n")[0])

@@ -1,0 +1,54 @@
+// ProbationWatch tells whether a task's new worker (the user's server) fails its requests. Only the sidecars see
+// HAProxy's counters, so during a renewal the task polls their server lists, and passes them to the judge that
+// `shoal renew` and `shoal deploy` use too. A task that reaches no sidecar learns nothing, and its worker passes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "admin/api_dispatcher.h"
+#include "app/gossip/gossip_driver.h"
+#include "app/task/task_parts.h"
+#include "cli/judge/change_judge.h"
+#include "task/renewer.h"
+
+namespace shoal::app {
+
+class ProbationWatch final : private admin::ApiResponder {
+ public:
+  struct Cluster {
+    admin::ApiDispatcher& api;  // The task's own API collects the server lists, as it does for a command.
+    const GossipDriver& gossip;
+  };
+
+  ProbationWatch(const TaskParts& task, const task::Renewer& renewer, Cluster cluster);
+
+  /// Call this several times a second during a renewal, before the renewer's step. `may_have_company` is true if other
+  /// tasks may be getting the same new version at this moment, as with a signal that is sent to all of them.
+  void poll(bool may_have_company);
+  /// Returns true while the renewal should wait to begin, because the old worker's traffic is not known yet.
+  [[nodiscard]] bool awaits_baseline() const;
+  /// Returns what is wrong with the new worker, if anything.
+  [[nodiscard]] const std::optional<cli::Casualty>& casualty() const { return judge_.casualty(); }
+
+ private:
+  void respond(std::uint64_t ticket, int status, std::string_view body, admin::Content content) override;
+  void drop_misleading_servers(cli::ClusterSnapshot& snapshot) const;
+
+  const TaskParts& task_;
+  const task::Renewer& renewer_;
+  Cluster cluster_;
+  cli::ChangeJudge judge_;
+  std::uint32_t ticket_ = 0;  // This identifies the renewal that is being watched.
+  Instant began_at_{};
+  Instant asked_at_{};
+  Instant next_survey_at_{};  // This is kNever while a survey is in progress.
+  bool has_baseline_ = false;
+  bool trusts_peers_ = true;
+  std::set<std::string> old_addresses_;  // These servers existed before the new worker got requests.
+};
+
+}  // namespace shoal::app
