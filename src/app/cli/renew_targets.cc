@@ -95,8 +95,7 @@ void ask_for_unknown_backends(const Client& client, const cli::SteerOptions& cho
 void refuse_silent_tasks(const cli::SteerOptions& choice, const cli::TaskTable& table,
                          std::vector<std::string>& errors) {
   const auto serves = [&choice](const cli::ServerAtSidecar& each) {
-    return each.server->state == admin::ServerState::kServing &&
-           (choice.backend.empty() || each.server->pool == choice.backend);
+    return each.server->proxies_in_rotation > 0 && (choice.backend.empty() || each.server->pool == choice.backend);
   };
   for (const auto& [name, row] : table.rows()) {
     if (row.member == nullptr || row.member->status != admin::MemberState::kFailed) continue;

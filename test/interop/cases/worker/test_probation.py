@@ -35,7 +35,10 @@ class Site:
     def task(self, name, more=None):
         command = [PYTHON, os.path.join(PROGRAMS, "probation_worker.py"), name, self.scene.path("plan")]
         own = {"worker": {"command": command, "socket": "reserve", "log": "wrap"}, "log": {"level": "info"}}
-        return self.scene.task(self._seeds, name, more=merged(merged(own, self._more), more), start=False)
+        settings = merged(merged(own, self._more), more)
+        # An older shoal ignores an unknown variable, but refuses an unknown key in its file.
+        env = {"SHOAL_WORKER_PROBATION": settings["worker"].pop("probation", "")}
+        return self.scene.task(self._seeds, name, more=settings, start=False, env=env)
 
     def install(self, version, **plan):
         pathlib.Path(self.scene.path("plan")).write_text(json.dumps({"version": version, **plan}), encoding="utf-8")
@@ -233,11 +236,12 @@ def test_shoal_renew_skips_the_version_on_standby_during_a_maintenance_despite_t
     site = Site(scene, "", SHORT)
     site.proxy.wait_serving(*(site.task(name, {"node": {"tags": {"version": name}}}).start() for name in "ab"))
     run(site.proxy, f"share {POOL} version=b 100%")
-    run(site.proxy, f"maint --backend {POOL}")
-    site.install("v2")
-    run(site.proxy, f"renew --backend {POOL}", says=["a: skipped", "b: renewed"])
-    run(site.proxy, f"ready --backend {POOL}")
-    site.expect("b v2")
+    for version, target in (("v2", f"--backend {POOL}"), ("v3", "a b --wait")):
+        run(site.proxy, f"maint {target}")
+        site.install(version)
+        run(site.proxy, f"renew --backend {POOL}", says=["a: skipped", "b: renewed"])
+        run(site.proxy, f"ready {target}")
+        site.expect(f"b {version}")
     run(site.proxy, f"share {POOL} version=a 100%")
     hold_true(lambda: site.serving() == {"a v1"}, 1, "that a has kept its program")
 
@@ -285,7 +289,7 @@ def test_on_probation_with_slots_the_old_worker_takes_over_after_a_crash_or_erro
 @test(seconds=90)
 def test_shoal_renew_checks_for_a_silent_task_and_the_hold_before_any_probation(scene):
     haproxy = scene.haproxy(hold=False)
-    sidecar = scene.sidecar(haproxy)
+    sidecar = scene.sidecar(haproxy, more={"haproxy": {"removal_floor": "100%"}})
     first = scene.task(sidecar, "a", more={"worker": {"renewal": "stop-first"}})
     haproxy.wait_in_rotation("a")
     run(sidecar, "renew a", says=["no other task serves", "lacks the hold", "a: renewed"])

@@ -128,7 +128,7 @@ class MockCluster:
         elif body["action"] == "poll":
             servers = json.loads(REAL_ANSWERS)["survey"]["sidecars"][0]["servers"]
             ports = [int(server["address"].rpartition(":")[2]) for server in servers if server["node"] == body["name"]]
-            answer.update(state="renewed", ports=ports, backends="")
+            answer.update(state="renewed", ports=ports, backends="", probation_ms=10000)
         return answer
 
     def _routes(self, answer, *_):
