@@ -65,7 +65,7 @@ _shoal() {
     ready) words="--tag --backend --wait --timeout --join --help" ;;
     weight) words="--join --help" ;;
     renew) words="--backend --tag --timeout --reload --join --help" ;;
-    deploy) words="--count --keep-old --rollback --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help" ;;
+    deploy) words="--count --probation --keep-old --rollback --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help" ;;
     wait) words="--backend --tag --serving --gone --timeout --join --help" ;;
     share) words="--clear --move-clients --timeout --join --help" ;;
     rollout) words="--steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help" ;;

@@ -94,6 +94,7 @@ complete -c shoal -n '__fish_seen_subcommand_from renew' -l join
 complete -c shoal -n '__fish_seen_subcommand_from renew' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
 complete -c shoal -n __fish_use_subcommand -a deploy -d 'replace a backend\'s tasks with a new version'
 complete -c shoal -n '__fish_seen_subcommand_from deploy' -l count
+complete -c shoal -n '__fish_seen_subcommand_from deploy' -l probation
 complete -c shoal -n '__fish_seen_subcommand_from deploy' -l keep-old
 complete -c shoal -n '__fish_seen_subcommand_from deploy' -l rollback
 complete -c shoal -n '__fish_seen_subcommand_from deploy' -l steps

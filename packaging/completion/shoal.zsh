@@ -341,7 +341,7 @@ _shoal() {
     ready) _arguments --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
     weight) _arguments --join --help '*:member:_shoal_members' ;;
     renew) _arguments --backend --tag --timeout --reload --join --help '*:member:_shoal_members' ;;
-    deploy) _arguments --count --keep-old --rollback --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;
+    deploy) _arguments --count --probation --keep-old --rollback --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;
     wait) _arguments --backend --tag --serving --gone --timeout --join --help ;;
     share) _arguments --clear --move-clients --timeout --join --help ;;
     rollout) _arguments --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;
