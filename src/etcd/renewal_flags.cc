@@ -53,7 +53,7 @@ void KeyRenewal::follow(Instant now, const Key& key) {
   is_needed_ = is_needed_ && key.departs;
   if (key.lease == 0) return;
   if (key.departs && !is_needed_) flags_.watch(now, {key.lease, Flag::kNeeded});
-  if (key.departs && key.returns) flags_.raise(now, {key.lease, Flag::kReturning});
+  if (key.returns) flags_.raise(now, {key.lease, Flag::kReturning});
   if (now - moved_at_ >= kRenewalFollowedFor) move_ = PortMove::kDone;
   for (const Flag flag : kMoveFlags) {
     const LeaseFlags::Id id{lease_at_port(key.lease, key.port), flag};

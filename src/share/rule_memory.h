@@ -35,7 +35,15 @@ struct RuleMemory {
   bool is_complete = false;      // This is false until a sidecar has seen tasks of the backend.
   std::uint8_t rolled_back = 0;  // Bit i is set if the rule's i-th share is at 0% because of a rollback.
   VersionId previous = 0;        // This version had 100% before the current one. It is 0 if there was none.
+  // The next two fields are kept in the state file and in etcd, but are not gossiped.
+  VersionId earlier = 0;  // This version had 100% before `previous`, not counting versions that were rolled back.
+  // Lists, in sorted order, the versions that have served in place of the chosen version, in a backend that binds
+  // clients to their servers.
+  InlineVector<VersionId, kSeenMax> stood_in{};
 
+  /// Returns true if the list changed.
+  bool add_stand_in(VersionId version);
+  [[nodiscard]] bool has_stood_in(VersionId version) const;
   void add_seen(VersionId version);
   /// Returns true if the version certainly did not exist when the rule was set. This is meaningful only for versions
   /// that the rule does not name.

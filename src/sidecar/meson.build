@@ -25,6 +25,7 @@ sidecar_sources = files(
   'table/server_table.cc', 'table/server_task.cc', 'table/slots.cc', 'table/slow_start.cc', 'table/backend_configs.cc',
   'tasks/admission.cc', 'tasks/connects.cc', 'tasks/endpoints.cc', 'tasks/freshness.cc', 'tasks/key_facts.cc',
   'tasks/last_pool.cc', 'tasks/registry.cc', 'tasks/task_record.cc',
+  'policy/pause.cc', 'rotation/planned_pauses.cc', 'rotation/stand_ins.cc', 'runtime/pause_holds.cc',
   'policy/warm_up_level.cc', 'rotation/warm_ups.cc',
 )
 sidecar_lib = static_library('sidecar', sidecar_sources, implicit_include_directories: false, cpp_args: sidecar_root, dependencies: [base_dep, announce_dep, haproxy_dep, share_dep])

@@ -121,6 +121,7 @@ class FakeHaproxy {
   bool wedged = false;   // Reads, answers nothing.
   int break_after = -1;  // Answers so many bytes more in all, then closes.
   bool admin_level = true;
+  bool has_hold = false;  // True if the configuration defines the variables of packaging/hold.lua.
   std::string dies_of;         // A line with this ends the process, and what it had answered is lost.
   bool keeps_weights = false;  // Says yes to a weight and keeps its own, as with an agent check.
   /// May change the answer to a line, for what a test models by itself.
@@ -210,7 +211,8 @@ class FakeHaproxy {
     if (words.empty()) return "Unknown command.\n";
     if (line == "show cli level") return admin_level ? "admin\n" : "operator\n";
     if (words[0] == "show") return show(process, words);
-    if (words[0] == "get") return "Variable not found.\n";
+    if (words[0] == "get") return has_hold ? "proc.shoal_hold_until: type=sint value=<0>\n" : "Variable not found.\n";
+    if (has_hold && (words[0] == "experimental-mode" || line.starts_with("set var "))) return "";
     commands.push_back(line);
     if (!admin_level) return "Permission denied\n";
     if (words.size() >= 4 && words[0] == "add" && words[1] == "server") return add(process, words);

@@ -32,10 +32,18 @@ std::optional<std::string_view> TaskTags::find(const sidecar::TaskRecord& task, 
   return std::nullopt;
 }
 
-bool TaskTags::is_starting_for(const sidecar::TaskRecord& node, std::string_view backend) const {
+sidecar::Prospect TaskTags::prospect_of(const sidecar::TaskRecord& node, std::string_view backend,
+                                        bool is_default) const {
   const auto tag = [&](std::string_view name) { return find(node, name).value_or(std::string_view()); };
-  return tag("state") == word_of(admin::TaskState::kStarting) && tag(admin::kFailureTag).empty() &&
-         haproxy::is_one_of(backend.empty() ? admin::kDefaultBackend : backend, tag(admin::kBackendsTag));
+  const std::string_view backends = tag(admin::kBackendsTag);
+  const bool joins =
+      haproxy::is_one_of(backend, backends) || (is_default && haproxy::is_one_of(admin::kDefaultBackend, backends));
+  if (!joins || tag("state") != word_of(admin::TaskState::kStarting)) return sidecar::Prospect::kNone;
+  return tag(admin::kFailureTag).empty() ? sidecar::Prospect::kStarting : sidecar::Prospect::kFailing;
+}
+
+bool TaskTags::has_healthy_worker(const sidecar::TaskRecord& task) const {
+  return !task.by_key && find(task, "state") == word_of(admin::TaskState::kReady);
 }
 
 Tags TaskTags::of(const sidecar::TaskRecord& task) const {

@@ -26,7 +26,9 @@ class TaskTags final : public sidecar::TagSource {
 
   [[nodiscard]] std::optional<std::string_view> find(const sidecar::TaskRecord& task,
                                                      std::string_view name) const override;
-  [[nodiscard]] bool is_starting_for(const sidecar::TaskRecord& node, std::string_view backend) const override;
+  [[nodiscard]] sidecar::Prospect prospect_of(const sidecar::TaskRecord& node, std::string_view backend,
+                                              bool is_default) const override;
+  [[nodiscard]] bool has_healthy_worker(const sidecar::TaskRecord& task) const override;
   /// Returns the task's tags, excluding shoal's built-in tags.
   [[nodiscard]] Tags of(const sidecar::TaskRecord& task) const;
   /// Returns the sidecar's own tags. The setting haproxy.prefer names one of them, such as a zone, and favours tasks

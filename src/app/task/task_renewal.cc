@@ -126,11 +126,14 @@ void TaskRenewal::on_worker_gone(std::uint32_t generation) {
 void TaskRenewal::follow(const task::SupervisorOutbox& out) {
   renewer_.observe(out);
   newest_served_ = std::max(newest_served_, task_.supervisor.generation());
-  task_.announcements.hold_requests(renewer_.is_between_workers());
+  // The sidecars must be able to tell a planned pause from a crash, which also makes the task withdraw.
+  const bool is_planned = shown_state() == task::Supervisor::State::kChanging || renewer_.is_between_workers() ||
+                          task_.supervisor.is_stopping();
+  task_.announcements.hold_requests(is_planned);
   // Between renewals, forget which sidecars support a port change, so that the next renewal asks them again.
   if (!needs_roll_call() && task_.supervisor.newcomer() == 0 && !task_.supervisor.has_fallback()) roll_call_.reset();
   task_.etcd.require_confirmation(task_.supervisor.has_fallback() && !has_only_gossip_sidecars());
-  task_.etcd.hold_requests(renewer_.is_between_workers());
+  task_.etcd.hold_requests(is_planned);
   timer_.at(renewer_.is_busy() ? task_.loop.now() + kRenewalPoll : kNever);
   if (std::exchange(on_trial_, renewer_.on_trial()) == renewer_.on_trial()) return;
   for (std::size_t i = 0; i < task_.services.size(); ++i) {

@@ -463,6 +463,8 @@ std::optional<Info> parse_info(std::string_view reply) {
     } else if (key == "CurrConns"sv) {
       std::uint64_t connections = 0;
       if (parse_number(value, connections)) info.connections = connections;
+    } else if (key == "Maxconn"sv) {
+      info.maxconn = number_or_zero(value);
     } else if (key == "ConnRate"sv) {
       info.connection_rate = number_or_zero(value);
     } else if (key == "Uptime_sec"sv) {

@@ -167,6 +167,7 @@ struct Info {
   std::uint32_t connection_rate = 0;         // Of clients, in the last second.
   std::uint32_t streams = 0;                 // CumReq: requests, TCP connections, and those to runtime sockets.
   FixedString<63> version;
+  std::uint64_t maxconn = 0;
 };
 [[nodiscard]] std::optional<Info> parse_info(std::string_view reply);
 [[nodiscard]] inline bool is_same_process(const Info& a, const Info& b) {

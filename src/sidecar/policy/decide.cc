@@ -5,7 +5,8 @@
 //   side      The tasks of one version, to which the backend's rule gives a share of the requests.
 //   standby   A server whose side has 0% is on standby.
 //   tier      A side's place in the fallback order: sides with a share, then standby sides, then rolled-back sides.
-//   barred    A rolled-back server is barred from getting requests while any other version works.
+//   barred    A rolled-back server is barred from getting requests while any other version works. In a planned pause
+//             of the chosen version, the standby servers are barred too.
 //   suspect   The server's task is unready, or the sidecar has lost contact with it.
 //   unproven  The task has not yet confirmed that it owns the server's address.
 #include "sidecar/policy/decide.h"
@@ -456,7 +457,7 @@ void rank_servers(const BackendPolicy& policy, Tiers& tiers, std::span<const Can
     Candidate server = servers[i];
     const Tier tier = i < active ? tiers.of(server) : tiers.of_backup(server);
     // With --move-clients, standby servers are in maintenance, so sticky clients cannot reach them.
-    if (tier != Tier::kChosen && policy.moves_clients()) server.takes_bound_clients = false;
+    if (tier != Tier::kChosen && policy.moves_clients_of(server)) server.takes_bound_clients = false;
     // While the rules are being fetched, do not bring a drained server out of maintenance. Its rule may turn out to
     // have --move-clients.
     if (policy.awaits_rules && (server.intent == Intent::kDrain || server.mark != Mark::kNone))
@@ -505,7 +506,7 @@ void grant_access(const BackendPolicy& policy, const Tiers& tiers, const Candida
   const bool awaits_check = server.health == Health::kDown && out.goal == Goal::kInRotation &&
                             out.mark == Mark::kNone && tiers.of(server) != Tier::kRolledBack &&
                             !tiers.has_alternative() && policy.knows_all_sides;
-  if (!has_share && policy.moves_clients() && !awaits_check) {
+  if (!has_share && policy.moves_clients_of(server) && !awaits_check) {
     close_to_bound_clients(out);
   } else if (out.goal == Goal::kDrain) {
     out.weight = 0;
@@ -546,6 +547,7 @@ Summaries decide(const BackendPolicy& policy, std::span<const Candidate> servers
       active.has_serving() || backups.has_serving() || (policy.has_static_server && backups.offer() != Relief::kNone);
   for (std::size_t i = 0; i < servers.size(); ++i) {
     if (tiers.is_barred(servers[i])) plan_barred(policy, servers[i], is_relieved, out[i]);
+    out[i].awaits_chosen = tiers.awaits_chosen(servers[i]);
   }
 
   BackupOrder order(policy, tiers, servers, out);

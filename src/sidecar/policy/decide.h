@@ -26,7 +26,8 @@
 //   1. Limits    Exclude servers whose task is stopping, whose address may belong to another program, or that an
 //                operator has taken out (f). No later step overrides this.
 //   2. Rank      Rank the remaining servers, from healthy (a, g) to unreachable.
-//   3. Tiers     Exclude a rolled-back version as long as any other server works (tiers.h).
+//   3. Tiers     Exclude a rolled-back version as long as any other server works (tiers.h). Exclude all versions
+//                with 0% while requests wait for the chosen version (pause.h).
 //   4. Floor     If the healthy servers are fewer than the floor, add healthy standby servers (g), and then keep the
 //                best of the failing servers (b). Backup servers have a separate floor.
 //   5. Shares    Compute the weights that give each version its share of the requests (share/weights.h).
@@ -140,6 +141,9 @@ struct Candidate {
   /// True if sticky clients can still reach the server, even if it gets no new clients. This matters only if
   /// is_suspect().
   bool takes_bound_clients = false;
+  /// True if the server's version has served in place of the chosen version, and may have bound clients meanwhile.
+  /// Whenever the server gets no requests, it is closed to sticky clients too.
+  bool has_stood_in = false;
   share::Group group{};
   // The task announced this weight. It is 0 if the server has no valid task. Such a server can be left as it is or
   // taken out, but never enabled.
@@ -211,9 +215,10 @@ struct Decision {
   Hold hold = Hold::kNone;
   Standby standby = Standby::kNo;
   Cause cause = Cause::kNone;
-  bool may_open = false;     // If the goal is kDrain, this allows adding the server or ending its maintenance.
-  bool stands_in = false;    // True if this standby server serves in place of a failing server.
-  bool is_deferred = false;  // True if the server keeps its current weight until a later call.
+  bool may_open = false;       // If the goal is kDrain, this allows adding the server or ending its maintenance.
+  bool stands_in = false;      // True if this standby server serves in place of a failing server.
+  bool is_deferred = false;    // True if the server keeps its current weight until a later call.
+  bool awaits_chosen = false;  // True if the server does not stand in, because requests wait for the chosen version.
   std::uint16_t weight = 0;
   // The remaining fields are for backup servers (see backups.h).
   std::uint16_t backup_number = 0;  // Backups are numbered from 1. Other servers have 0.
@@ -270,6 +275,8 @@ struct BackendPolicy {
   bool knows_all_sides = true;
   // True if the sidecar is still fetching the rules, so it enables no server and changes no weight.
   bool awaits_rules = false;
+  // True if requests wait in HAProxy for the chosen version, so no server of another version enters rotation.
+  bool awaits_chosen = false;
 
   // True if a hand-written `server` in haproxy.cfg is serving, and takes priority over all backups.
   bool has_static_server = false;
@@ -277,6 +284,8 @@ struct BackendPolicy {
   Backups backups{};
 
   [[nodiscard]] bool moves_clients() const { return rule != nullptr && rule->moves_clients; }
+  /// Returns true if the server is in maintenance while it is on standby, so that sticky clients leave it.
+  [[nodiscard]] bool moves_clients_of(const Candidate& server) const { return moves_clients() || server.has_stood_in; }
 };
 
 struct BackendSummary {

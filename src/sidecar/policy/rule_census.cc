@@ -1,5 +1,6 @@
 #include "sidecar/policy/rule_census.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "sidecar/tasks/registry.h"
@@ -21,6 +22,24 @@ std::uint8_t rollback_in_text(const share::Rule& rule) {
 
 share::VersionId id_of_share(const share::Share& named) { return share::version_id(named.tag, named.value); }
 
+/// Returns the version that served most recently before the rule's previous 100% share, and is on standby under `next`.
+share::VersionId earlier_version(const share::RuleMemory& last, const share::Rule& next) {
+  const auto is_previous = [&last](const share::Share& each) { return id_of_share(each) == last.previous; };
+  return std::any_of(next.shares.begin(), next.shares.end(), is_previous) ? last.earlier : last.previous;
+}
+
+/// Copies the versions that have stood in, except for those to which `next` gives a share.
+void carry_stand_ins(const share::RuleMemory& last, const share::Rule& next, share::RuleMemory& into) {
+  into.stood_in.clear();
+  for (const share::VersionId version : last.stood_in) {
+    share::Side side = share::kOthers;
+    for (const share::Share& each : next.shares) {
+      if (id_of_share(each) == version) side = next.position_of(each);
+    }
+    if (next.wanted(side) == 0) into.add_stand_in(version);
+  }
+}
+
 }  // namespace
 
 RuleCensus RuleCensus::of_found_rule(const share::Rule& rule, bool is_from_settings) {
@@ -41,7 +60,9 @@ RuleCensus RuleCensus::of_next_rule(const share::Rule& last, const share::Rule& 
     census.keeps_seen_ = has_successors;
   } else if (last.whole() != nullptr && next.whole() != nullptr) {
     census.memory_.previous = id_of_share(*last.whole());
+    census.memory_.earlier = earlier_version(memory_, next);
   }
+  carry_stand_ins(memory_, next, census.memory_);
   for (const share::Share& each : last.shares) {
     if (each.amount > 0 && next.find(each) == nullptr) census.memory_.add_seen(id_of_share(each));
   }

@@ -39,6 +39,8 @@ class RuleCensus {
   /// Records a live task, and schedules the census for `all_heard_at`, when the other tasks should be known too. The
   /// task counts even if it has left by that time.
   void on_task_seen(const TaskRecord& task, Instant all_heard_at);
+  /// Returns true if the memory changed.
+  bool add_stand_in(share::VersionId version) { return memory_.add_stand_in(version); }
   [[nodiscard]] Instant due_at() const { return due_at_; }
 
   [[nodiscard]] const share::RuleMemory& memory() const { return memory_; }

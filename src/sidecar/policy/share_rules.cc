@@ -226,6 +226,12 @@ bool ShareRules::take_census(Instant now, const Registry& registry, std::string_
   return true;
 }
 
+bool ShareRules::add_stand_in(BackendRule& rule, share::VersionId version) {
+  if (!rule.census.add_stand_in(version)) return false;
+  ++changes_;
+  return true;
+}
+
 void ShareRules::on_task_heard(Instant now, const TaskRecord& task) {
   if (has_heard_a_live_task_ || !task.announcement.exists()) return;
   has_heard_a_live_task_ = !task.is_remembered();

@@ -25,16 +25,22 @@
 
 namespace shoal::sidecar {
 
+/// A Prospect says what a backend can expect of a task that has not announced its server yet.
+enum class Prospect : std::uint8_t { kNone, kStarting, kFailing };
+
 /// Looks up the tags of tasks, which the sidecar's core does not store itself.
 class TagSource {
  public:
   /// Returns the tag's value, an empty string if the task lacks the tag, or nullopt if the task is unknown.
   [[nodiscard]] virtual std::optional<std::string_view> find(const TaskRecord& task, std::string_view name) const = 0;
-  /// Returns true if the tags of the task `node` show that it is starting its server, reports no failure, and will join
-  /// `backend`. An empty `backend` means the default backend.
-  [[nodiscard]] virtual bool is_starting_for(const TaskRecord& /*node*/, std::string_view /*backend*/) const {
-    return false;
+  /// Returns what the tags of the task `node` show about its start, or kNone if the task is not starting for `backend`.
+  /// `is_default` is true if that is the sidecar's default backend.
+  [[nodiscard]] virtual Prospect prospect_of(const TaskRecord& /*node*/, std::string_view /*backend*/,
+                                             bool /*is_default*/) const {
+    return Prospect::kNone;
   }
+  /// Returns true if the task's tags show that its worker passes its checks, whatever the task has announced.
+  [[nodiscard]] virtual bool has_healthy_worker(const TaskRecord& /*task*/) const { return false; }
 
  protected:
   ~TagSource() = default;
@@ -131,6 +137,9 @@ class ShareRules {
   /// was set, but was discovered only later. Returns true if the census ran or the memory changed.
   /// REQUIRES: assign_group() has been called for the backend's tasks.
   bool take_census(Instant now, const Registry& registry, std::string_view backend);
+  /// Records in the rule's memory that `version` has served in place of the chosen version. Returns false if nothing
+  /// changed.
+  bool add_stand_in(BackendRule& rule, share::VersionId version);
   /// Returns the tag's value, or an empty string if the task lacks the tag or is unknown.
   [[nodiscard]] std::string_view tag_of(const TaskRecord& task, std::string_view name) const;
 

@@ -17,7 +17,7 @@ namespace shoal::sidecar {
 enum class Tier : std::uint8_t {
   kChosen,     // The server's version has a share above 0%, or the backend has no rule.
   kUnnamed,    // The rule does not name the server's version, and leaves no requests for unnamed versions.
-  kUndecided,  // The server's task is still waiting for its tags, so its version is unknown.
+  kUndecided,  // The server's version is not known yet, or yields to one that has served later (stand_ins.h).
   kStaged,     // The rule gives the server's version 0%.
   kRolledBack,
 };
@@ -46,10 +46,15 @@ class Tiers {
 
   /// Notes which versions have a working server. Call this before `is_barred`, `has_alternative` and `is_recalled`.
   void survey(std::span<const Candidate> servers, std::span<const Decision> ranked);
-  /// Returns true if the server must get no requests because its version is rolled back. This applies while another
-  /// version works. At startup, a working version may still be undiscovered, so it also applies to a server that
-  /// currently gets no new clients.
+  /// Returns true if the server must not stand in yet, because requests wait for the chosen version.
+  [[nodiscard]] bool awaits_chosen(const Candidate& server) const {
+    return policy_.awaits_chosen && server.present_weight == 0 && of(server) != Tier::kChosen;
+  }
+  /// Returns true if the server must get no requests, because awaits_chosen() is true or its version is rolled back.
+  /// The latter applies while another version works. At startup, a working version may still be undiscovered, so it
+  /// also applies to a server that currently gets no new clients.
   [[nodiscard]] bool is_barred(const Candidate& server) const {
+    if (awaits_chosen(server)) return true;
     if (policy_.rolled_back == 0 || of(server) != Tier::kRolledBack) return false;
     return has_alternative_ || (!policy_.knows_all_sides && server.present_weight == 0);
   }

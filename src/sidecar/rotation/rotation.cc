@@ -45,6 +45,7 @@ Rotation::Rotation(const GoalInputs& inputs, Endpoints& endpoints, ShareRules& r
       ejector_(inputs.options, table, schedule, catalog, rng),
       shares_(inputs.registry, rules, table, schedule),
       succession_(inputs.registry, rules, table, schedule),
+      stand_ins_(inputs.registry, rules, table, catalog),
       lost_(table.capacity()),
       candidates_(table.capacity()),
       decisions_(table.capacity()) {}
@@ -233,15 +234,20 @@ OutagePhase Rotation::follow_outage(Instant now, std::uint32_t backend, const Ba
   return phase;
 }
 
-Summaries Rotation::decide_rows(Instant now, BackendPolicy policy, std::size_t active) {
+Summaries Rotation::decide_rows(Instant now, BackendPolicy policy, std::size_t active, Reporter& report) {
   if (rows_.empty()) return {};
   const std::uint32_t backend = table_[rows_[0]].backend_number;
   const std::string_view name = table_[rows_[0]].backend.view();
   if (active < rows_.size() && backend != ServerTable::kBackendsMax) {
     policy.backups = {rows_.size() - active, catalog_.options().config(name).uses_all_backups, list_rows(now)};
-    policy.has_static_server = has_static_server_ && has_static_server_(name);
   }
-  if (policy.rule != nullptr && !policy.rule->empty()) policy.outage = follow_outage(now, backend, policy);
+  policy.has_static_server = has_static_server_ && has_static_server_(name);
+  if (policy.rule != nullptr && !policy.rule->empty()) {
+    policy.outage = follow_outage(now, backend, policy);
+    policy.awaits_chosen = pauses_.update(now, policy, rows_.view(), candidates_.view(), report);
+  } else {
+    pauses_.forget(backend);
+  }
   return decide(policy, candidates_.view(), {decisions_.begin(), decisions_.size()}, plan_);
 }
 
@@ -259,8 +265,10 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
   is_coupled_[backend] = is_coupled;
   const std::uint8_t lenders =
       policy.rule == nullptr ? 0 : succession_.fill(now, backend, {candidates_.begin(), active}, report);
+  stand_ins_.prepare(rows_.view().first(active), {candidates_.begin(), active});
   is_coupled_[backend] |= warm_ups_.lower_weights(now, rows_.view(), {candidates_.begin(), rows_.size()}, is_seen_);
-  auto [summary, of_backups] = decide_rows(now, policy, active);
+  auto [summary, of_backups] = decide_rows(now, policy, active, report);
+  stand_ins_.on_decided(rows_.view().first(active), candidates_.view(), decisions_.view(), report);
   summary.sides |= lenders;
 
   const bool needs_standby = summary.has_lost_server && summary.healthy < summary.least;
@@ -269,7 +277,7 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
   for (std::size_t i = 0; i < rows_.size(); ++i) {
     const bool is_backup = decisions_[i].backup_number > 0;
     store(now, rows_[i], candidates_[i], decisions_[i], is_backup ? of_backups : summary, report);
-    if (policy.moves_clients()) maintenance_probes_.probe_if_due(now, rows_[i], report.instance());
+    if (policy.moves_clients_of(candidates_[i])) maintenance_probes_.probe_if_due(now, rows_[i], report.instance());
     const bool is_standby = i < active && decisions_[i].standby != Standby::kNo;
     has_standby = has_standby || is_standby;
     const TaskLink& task = table_[rows_[i]].task;

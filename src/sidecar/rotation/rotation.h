@@ -18,7 +18,9 @@
 #include "sidecar/rotation/check_gaps.h"
 #include "sidecar/rotation/ejector.h"
 #include "sidecar/rotation/maintenance_probes.h"
+#include "sidecar/rotation/planned_pauses.h"
 #include "sidecar/rotation/share_progress.h"
+#include "sidecar/rotation/stand_ins.h"
 #include "sidecar/rotation/succession.h"
 #include "sidecar/rotation/suspect_probes.h"
 #include "sidecar/rotation/warm_ups.h"
@@ -62,6 +64,7 @@ class Rotation {
   [[nodiscard]] bool needs_row(Instant now, const Server& server) const;
 
   [[nodiscard]] CheckGaps& gaps() { return gaps_; }
+  [[nodiscard]] PlannedPauses& pauses() { return pauses_; }
   [[nodiscard]] ShareProgress& shares() { return shares_; }
   [[nodiscard]] const ShareProgress& shares() const { return shares_; }
   [[nodiscard]] Ejector& ejector() { return ejector_; }
@@ -74,7 +77,7 @@ class Rotation {
   [[nodiscard]] Candidate gather(Instant now, std::uint32_t row, Reporter& report);
   void decide_backend(Instant now, std::uint32_t backend, Reporter& report);
   std::size_t collect_rows(std::uint32_t backend);
-  [[nodiscard]] Summaries decide_rows(Instant now, BackendPolicy policy, std::size_t active);
+  [[nodiscard]] Summaries decide_rows(Instant now, BackendPolicy policy, std::size_t active, Reporter& report);
   [[nodiscard]] std::span<const Listing> list_rows(Instant now);
   [[nodiscard]] OutagePhase follow_outage(Instant now, std::uint32_t backend, const BackendPolicy& policy);
   [[nodiscard]] bool is_expected(Instant now, Server& server, const Candidate& candidate);
@@ -95,6 +98,8 @@ class Rotation {
   Ejector ejector_;
   ShareProgress shares_;
   Succession succession_;
+  StandIns stand_ins_;
+  PlannedPauses pauses_{inputs_.registry, inputs_.options, rules_, table_, schedule_, catalog_};
   WarmUps warm_ups_{inputs_, table_, schedule_, catalog_};
   ZeroedArray<UsualLoad> loads_{ServerTable::kBackendsMax + 1};  // The index is the backend's number.
   ZeroedArray<SharedOutage> outages_{ServerTable::kBackendsMax + 1};

@@ -163,9 +163,10 @@ Instant HaproxyInstance::next_deadline() const {
   Instant batch_at = batch_not_before();
   if (has_read() && !schedule_.has_work()) {
     batch_at =
-        std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
-                                     requests_.next_deadline(), queues_.next_deadline(), variables_.next_deadline(),
-                                     shutdowns_.next_deadline(), long_holds_.next_deadline(), meter_.next_deadline()}));
+        std::max(batch_at,
+                 std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(), requests_.next_deadline(),
+                           queues_.next_deadline(), variables_.next_deadline(), shutdowns_.next_deadline(),
+                           long_holds_.next_deadline(), meter_.next_deadline(), pause_holds_.next_deadline()}));
   }
   return earlier(next, batch_at);
 }
@@ -270,7 +271,9 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
     case Kind::kSetVariable:
     case Kind::kWaitForThreads: return;
     case Kind::kGetHold: return variables_.on_answer(event.outcome == haproxy::Outcome::kDone);
-    case Kind::kShowQueues: return queues_.on_reply(now, event.tag, event.text, report);
+    case Kind::kShowQueues:
+      if ((event.tag & PauseHolds::kTagBit) != 0) return pause_holds_.on_reply(now, event.tag, event.text);
+      return queues_.on_reply(now, event.tag, event.text, report);
     case Kind::kShowSessions: return shutdowns_.on_sessions(event.text);
     case Kind::kShowBackend: return backends_.on_names(event.text, report);
     case Kind::kShowPools: return backends_.on_configuration(event.text, report);
@@ -370,6 +373,7 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
     queues_.add_polls(now, session_);
     variables_.renew_lease(now);
     long_holds_.renew(now);
+    pause_holds_.add_commands(now);
     saved_.restore_health(session_);
   }
   const bool has_commands = session_.batch_room() < options_.session.batch_commands_max;
@@ -399,6 +403,7 @@ void HaproxyInstance::query_details(Instant now) {
 /// Adds the pending server changes ("steps") to the batch. Returns true if there are any.
 bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
   if (crashes_.is_careful()) schedule_.plan_all();
+  rotation_.pauses().set_hold(variables_.exist());
   rotation_.update(now, report);
   old_.poll_soon();
   next_read_at_ = earlier(next_read_at_, rotation_.next_poll(now));

@@ -17,6 +17,7 @@
 #include "sidecar/runtime/instance_status.h"
 #include "sidecar/runtime/long_holds.h"
 #include "sidecar/runtime/old_processes.h"
+#include "sidecar/runtime/pause_holds.h"
 #include "sidecar/runtime/process_variables.h"
 #include "sidecar/runtime/queue_drains.h"
 #include "sidecar/runtime/request_counter.h"
@@ -89,7 +90,7 @@ class HaproxyInstance final {
   [[nodiscard]] const ProxyCounts& counts() const { return counts_; }
   /// Returns true if HAProxy lets requests wait while this backend is empty.
   [[nodiscard]] bool holds_requests(std::string_view backend) const {
-    return variables_.exist() && !backends_.options().config(backend).lacks_hold;
+    return variables_.exist() && backends_.options().config(backend).hold > Duration{};
   }
   [[nodiscard]] bool has_read() const { return status_.has_read(); }
   /// Returns when the whole server table was last read, or kNever.
@@ -151,6 +152,7 @@ class HaproxyInstance final {
   InstanceStatus status_{shared_, number_, session_, table_, backends_, slots_, adoption_, old_, queues_};
   ProcessVariables variables_{session_};
   LongHolds long_holds_{shared_, variables_};
+  PauseHolds pause_holds_{rotation_.pauses(), table_, backends_, variables_, session_};
   Batch batch_;
   ProxyCounts counts_;
   StepReplies replies_;

@@ -110,6 +110,7 @@ bool InstanceStatus::has_other_server(const TaskRecord& task) const {
     if (++rows > kRowsMax) return true;
     const TaskRecord* const other = task_of(server, registry_);
     if (server.task.record() == task.index || (other != nullptr && other->departs())) return false;
+    if (server.decision().awaits_chosen) return false;
     return server.is_on_standby() || (server.last_known().in_rotation() && !is_leaving(server.decision().goal));
   });
 }

@@ -12,11 +12,6 @@ constexpr Duration kLongHoldRenewalGap = 1s;
 // it. A much shorter time would fail requests during a slow restart.
 constexpr Duration kSuccessorStartsWithin = 1min;
 
-bool is_expected_back(const TaskRecord& task) {
-  if (!task.is_returning || !task.servable || task.wish != announce::Wish::kNone) return false;
-  return task.by_key || (task.is_present() && !task.announcement.is_outdated() && !task.silence.is_silent());
-}
-
 bool has_just_stopped(Instant now, const TaskRecord& task) {
   return task.stopped_at != kNever && now - task.stopped_at < kSuccessorStartsWithin;
 }
@@ -27,10 +22,7 @@ using NewNodes = InlineVector<std::uint32_t, 64>;
 NewNodes find_new_nodes(const Registry& registry) {
   NewNodes nodes;
   for (std::uint32_t i = 0; i < registry.size() && !nodes.full(); ++i) {
-    const TaskRecord& node = registry[i];
-    const bool is_new =
-        !node.announcement.exists() || node.announcement.is_outdated() || registry.claim_of(node).is_displaced();
-    if (node.peer.is_task && node.is_present() && is_new) nodes.push_back(i);
+    if (registry.is_new_start(registry[i])) nodes.push_back(i);
   }
   return nodes;
 }
@@ -41,9 +33,8 @@ bool LongHolds::has_successor(const TaskRecord& task, std::span<const std::uint3
   const TagSource* const tags = shared_.shares.tag_source();
   const bool is_default = task.announcement->pool == shared_.options.registry.default_pool;
   return tags != nullptr && std::any_of(nodes.begin(), nodes.end(), [&](std::uint32_t index) {
-           const TaskRecord& node = shared_.registry[index];
-           return tags->is_starting_for(node, task.announcement->pool) ||
-                  (is_default && tags->is_starting_for(node, {}));
+           return tags->prospect_of(shared_.registry[index], task.announcement->pool, is_default) ==
+                  Prospect::kStarting;
          });
 }
 
@@ -52,14 +43,14 @@ void LongHolds::renew(Instant now) {
   renew_at_ = now + kLongHoldRenewalGap;
   const Registry& registry = shared_.registry;
   records_.erase_if(
-      [&](std::uint32_t i) { return !is_expected_back(registry[i]) && !has_just_stopped(now, registry[i]); });
+      [&](std::uint32_t i) { return !registry[i].is_expected_back() && !has_just_stopped(now, registry[i]); });
   const NewNodes nodes = find_new_nodes(registry);
   InlineVector<std::string_view, 64> extended;
   for (std::size_t i = 0; i < records_.size() && !extended.full(); ++i) {
     const TaskRecord& task = registry[records_[i]];
     const std::string_view name = task.announcement->pool;
     if (std::find(extended.begin(), extended.end(), name) != extended.end()) continue;
-    if (!is_expected_back(task) && !has_successor(task, {nodes.begin(), nodes.size()})) continue;
+    if (!task.is_expected_back() && !has_successor(task, {nodes.begin(), nodes.size()})) continue;
     const auto backend = haproxy::BackendName::parse(name);
     if (backend && variables_.extend_hold(*backend)) extended.push_back(name);
   }

@@ -10,6 +10,7 @@
 
 #include "haproxy/server_options.h"
 #include "sidecar/policy/options.h"
+#include "sidecar/policy/pause.h"
 
 namespace shoal::sidecar {
 
@@ -21,9 +22,9 @@ struct BackendConfig {
   bool has_stick_rule = false;
   bool has_external_check = false;  // With `option external-check`, adding a server with `check` crashes HAProxy.
   bool uses_all_backups = false;
-  // True if other sections have the rule that lets requests wait for a server (lua.shoal_hold), but this backend lacks
-  // it.
-  bool lacks_hold = false;
+  // This is the longest time for which the backend's rules can let a request wait for a server. It is zero if other
+  // sections have such a rule (lua.shoal_hold), but this backend lacks it.
+  Duration hold = Pause::kLongestHold;
 };
 /// Maps backend names to their settings. Backends that have only default values are omitted.
 using BackendConfigs = std::map<std::string, BackendConfig, std::less<>>;

@@ -63,6 +63,7 @@ enum class EventKind : std::uint8_t {
   kRolledBackServes,   // As kSideEmpty.
   kRolledBackIdle,     // As kSideEmpty.
   kFewAfterRollback,   // pool, text: how many serve
+  kChosenAwaited,      // pool
 };
 
 struct Event {

@@ -273,6 +273,11 @@ void Registry::expect_successor(Instant now, const IpAddress& addr, const announ
   });
 }
 
+bool Registry::is_new_start(const TaskRecord& node) const {
+  const bool is_new = !node.announcement.exists() || node.announcement.is_outdated() || claim_of(node).is_displaced();
+  return node.peer.is_task && node.is_present() && is_new;
+}
+
 bool Registry::knows_all_backends(std::uint32_t index) const {
   if (!records_[index].announcement.exists()) return true;  // It serves none yet.
   const std::uint32_t first = first_of(index);

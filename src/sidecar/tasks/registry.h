@@ -129,6 +129,8 @@ class Registry {
   void on_answer_of_another(Instant now, std::uint32_t first, const announce::Announcement& answer);
   /// The record's task has no backend that it has not announced yet.
   [[nodiscard]] bool knows_all_backends(std::uint32_t index) const;
+  /// Returns true if the task has joined the cluster, but has not announced a server since it last started.
+  [[nodiscard]] bool is_new_start(const TaskRecord& node) const;
 
   /// Some word of the node waits for `confirm`.
   [[nodiscard]] bool has_claim(std::uint32_t first) const;

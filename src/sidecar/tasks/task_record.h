@@ -253,8 +253,8 @@ struct TaskRecord {
   bool lacks_protection = false;  // True if the task is protected, and the sidecar has no RouteJudge to enforce that.
 
   bool has_failing_flag = false;  // True if the task reports through etcd that its worker is unhealthy or restarting.
-  // True if the task has left rotation for a planned replacement of its worker, and wants HAProxy to make requests wait
-  // until it is back.
+  // True if the task has left rotation for a planned replacement of its worker or for the drain of a stop, and wants
+  // HAProxy to make requests wait.
   bool is_returning = false;
   Instant stopped_at = kNever;  // At this time, the task departed permanently with a graceful drain.
 
@@ -273,6 +273,11 @@ struct TaskRecord {
   [[nodiscard]] Endpoint endpoint() const { return Endpoint{membership.address(), announcement->port}; }
   [[nodiscard]] bool is_unready() const {
     return is_key_unready || announcement->state == announce::TaskState::kUnready;
+  }
+  /// Returns true if requests should wait for the task, because it has left rotation on purpose and is still alive.
+  [[nodiscard]] bool is_expected_back() const {
+    if (!is_returning || !servable || wish != announce::Wish::kNone) return false;
+    return by_key || (is_present() && !announcement.is_outdated() && !silence.is_silent());
   }
   /// Returns true if the task is departing or has departed, whether permanently or temporarily.
   [[nodiscard]] bool departs() const {

@@ -55,6 +55,8 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
     case Kind::kFewAfterRollback:
       return log.warn("too few tasks after a rollback",
                       {{"backend", e.pool.view()}, at, reason, {"fix", "start more tasks of the good version"}});
+    case Kind::kChosenAwaited:
+      return log.info("requests wait for the chosen version", {{"backend", e.pool.view()}, at});
     case Kind::kCensusTaken:
     case Kind::kShareLapsed: return;  // The class SidecarShares logs the outcome of these events.
     case Kind::kServerOut: return log.info("server out of rotation", {node, server, pool, addr, at, reason});

@@ -276,6 +276,27 @@ TEST_CASE("The laws hold for three typical servers of any versions and roles") {
   }
 }
 
+TEST_CASE("No other version stands in during a planned pause") {
+  BackendPolicy policy = kAfterRollback;
+  policy.awaits_chosen = true;
+  for (const char* const rule : kVersionRules) {
+    Judge judge(policy, rule);
+    try_combinations(judge, 2, version_states());
+    try_combinations(judge, 3, typical_states());
+  }
+}
+
+TEST_CASE("A version that has stood in keeps no client") {
+  States states = typical_states();
+  for (Candidate s : typical_states()) {
+    s.has_stood_in = true;
+    if (s.group.side != kNamed && s.weight > 0) states.push_back(s);
+  }
+  Judge judge(kAfterRollback, kVersionRules[0]);
+  try_combinations(judge, 2, states);
+  try_combinations(judge, 3, states);
+}
+
 TEST_CASE("The laws hold for servers in any states after a rollback, without a backup and with one") {
   BackendPolicy policy = kAfterRollback;
   for (const char* const rule : kVersionRules) {

@@ -102,6 +102,10 @@ const char* Judge::breach_of(const Servers& servers) {
   BackendModel by_socket(policy_, layout_, servers, plan_);
   BackendModel by_file(policy_, Layout::kFile, servers, plan_);
   if (const char* const breach = breach_of_limits(by_socket)) return breach;
+  if (policy_.awaits_chosen) {
+    const char* const breach = breach_of_pause(is, by_socket);
+    return breach != nullptr ? breach : breach_of_pause(is, by_file);
+  }
   if (const char* const breach = breach_of_first_step(is, by_socket)) return breach;
   if (policy_.awaits_rules || !policy_.knows_all_sides) {
     const char* const breach = breach_of_start(is, by_socket);
@@ -202,6 +206,15 @@ const char* Judge::breach_of_start(const Census& is, const BackendModel& first) 
   return (opened | undrained) != 0 ? "6: a server is opened before the rule is known" : nullptr;
 }
 
+const char* Judge::breach_of_pause(const Census& is, BackendModel& backend) const {
+  const Set idle = servers_where(backend.servers(), [](const Candidate& s) { return s.present_weight == 0; });
+  if (!backend.settle()) return "it does not come to rest";
+  const Set served = served_by(backend);
+  if ((served & idle & (is.standby | is.rolled_back)) != 0)
+    return "6: another version stands in during a planned pause";
+  return (is.healthy & is.chosen & ~served) != 0 ? "6: a planned pause keeps the chosen version out" : nullptr;
+}
+
 const char* Judge::breach_of_floor(const Census& is, const BackendModel& settled, Set served) const {
   const Servers& servers = settled.servers();
   const Set failing = servers_where(
@@ -222,7 +235,9 @@ const char* Judge::breach_of_versions(const Census& is, const BackendModel& sett
   if ((is.standby | is.rolled_back) == 0) return nullptr;
   const Servers& servers = settled.servers();
   const Set bound = indices_where(servers.size(), [&](std::size_t i) { return settled.gets_bound_clients(i); });
-  const Set reached = rule_.moves_clients ? served | bound : served;
+  const Set stood_in = servers_where(servers, [](const Candidate& s) { return s.has_stood_in; });
+  const Set moved = rule_.moves_clients ? ~is.chosen : stood_in;
+  const Set reached = served | (bound & moved);
   if (meets_floor(is.healthy, is.chosen) && (reached & is.standby) != 0)
     return "6: a standby version gets requests beside enough healthy chosen servers";
   const Set answering = servers_where(servers, still_answers);
@@ -230,8 +245,7 @@ const char* Judge::breach_of_versions(const Census& is, const BackendModel& sett
   if (((is.healthy | (answering & ~unready)) & ~is.rolled_back) != 0 && (reached & is.rolled_back) != 0)
     return "6: a rolled-back version gets requests although another server works";
   const Set drained = servers_where(servers, [](const Candidate& s) { return s.intent == Intent::kDrain; });
-  if (((is.healthy | drained) & ~bound & (rule_.moves_clients ? is.chosen : ~0U)) != 0)
-    return "6: clients are moved although the rule does not say so";
+  if (((is.healthy | drained) & ~bound & ~moved) != 0) return "6: clients are moved although the rule does not say so";
 
   const Set failed = unready | servers_where(servers, [](const Candidate& s) {
                        return !is_unlimited(s) || is_silent(s) || (s.health >= Health::kOutlier && !s.is_suspect());
@@ -273,13 +287,14 @@ void Judge::report(const Servers& servers, const char* breach) {
   std::string text = std::string(breach) + "; rule " + std::string(rule_text_) + field("floor", policy_.floor_percent) +
                      field("ejects", policy_.ejects) + field("outage", policy_.outage) +
                      field("knows_all", policy_.knows_all_sides) + field("awaits", policy_.awaits_rules) +
-                     field("backups", backups()) + field("all", policy_.backups.uses_all) + field("layout", layout_);
+                     field("pause", policy_.awaits_chosen) + field("backups", backups()) +
+                     field("all", policy_.backups.uses_all) + field("layout", layout_);
   for (const Candidate& s : servers) {
     text += "\n" + field("ownership", s.ownership) + field("intent", s.intent) + field("mark", s.mark) +
             field("suspicion", s.suspicion) + field("probe", s.probe) + field("health", s.health) +
             field("position", s.position) + field("verified", s.is_verified) + field("fresh", s.is_fresh) +
             field("uncounted", s.is_uncounted) + field("side", s.group.side) + field("local", s.group.is_local) +
-            field("weight", s.weight) + field("bound", s.takes_bound_clients);
+            field("weight", s.weight) + field("bound", s.takes_bound_clients) + field("stood_in", s.has_stood_in);
   }
   FAIL_CHECK(text);
 }

@@ -48,6 +48,7 @@ class Judge {
   [[nodiscard]] const char* breach_of_limits(const BackendModel& first) const;
   [[nodiscard]] const char* breach_of_first_step(const Census& is, const BackendModel& first) const;
   [[nodiscard]] const char* breach_of_start(const Census& is, const BackendModel& first) const;
+  [[nodiscard]] const char* breach_of_pause(const Census& is, BackendModel& backend) const;
   [[nodiscard]] const char* breach_of_floor(const Census& is, const BackendModel& settled, Set served) const;
   [[nodiscard]] const char* breach_of_versions(const Census& is, const BackendModel& settled, Set served) const;
   [[nodiscard]] const char* breach_of_backups(const Census& is, const BackendModel& settled, Set served) const;

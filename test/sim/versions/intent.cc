@@ -30,7 +30,57 @@ void Intent::on_command(const share::Rule& next, const Counts& counts) {
     const bool loses_clients = next.moves_clients && !next.empty() && after == next.shares.end() - 1;
     is_rolled_back_[version] = after != nullptr && after->amount == 0 && (had_requests || loses_clients);
   }
+  if (is_switch) previous_ = kVersions;
+  for (std::size_t version = 0; version < kVersions; ++version) {
+    const bool had_all = rule_.whole() != nullptr && rule_.whole()->has_tag_of(share_of(version));
+    if (is_switch && had_all && next.whole() != nullptr) previous_ = version;
+  }
   rule_ = next;
+  was_idle_ = {};
+  for (std::size_t version = 0; version < kVersions; ++version) {
+    if (is_chosen(version)) has_stood_in_[version] = false;
+  }
+}
+
+bool Intent::is_only_choice(std::size_t version, const Counts& counts) const {
+  for (std::size_t other = 0; other < kVersions; ++other) {
+    if (other != version && counts[other].tasks > 0 && (is_chosen(other) || may_succeed(other))) return false;
+  }
+  const bool has_all = !rule_.empty() && rule_.wanted(rule_.position_of(share_of(version))) == share::kWhole;
+  return has_all && counts[version].tasks == 1 && counts[version].healthy == 1;
+}
+
+std::string Intent::judge_pause(std::size_t version, const Counts& counts, Duration waited, bool may_wait) const {
+  VersionCount others;
+  for (std::size_t other = 0; other < kVersions; ++other) {
+    others.healthy += other == version ? 0 : counts[other].healthy;
+    others.serving += other == version ? 0 : counts[other].serving;
+  }
+  // HAProxy holds a request for 30 s, of which up to 2 s have passed before `waited` began.
+  if (may_wait && waited < 20s && others.serving > 0) return "another version stands in during a planned pause";
+  const bool is_late = waited > (may_wait ? 26s : 1s) && others.healthy > 0 && others.serving == 0;
+  return is_late ? "no other version stands in, although requests must not wait any longer" : "";
+}
+
+std::string Intent::judge_stand_ins(const Counts& counts, bool binds_clients) {
+  const bool previous_can_serve = previous_ < kVersions && rule_.find(share_of(previous_)) == nullptr &&
+                                  !is_chosen(previous_) && counts[previous_].healthy > 0;
+  for (std::size_t version = 0; version < kVersions; ++version) {
+    const VersionCount& count = counts[version];
+    if (is_chosen(version)) continue;
+    has_stood_in_[version] = has_stood_in_[version] || (binds_clients && was_idle_[version] && count.serving > 0);
+    was_idle_[version] = was_idle_[version] || count.serving == 0;
+    if (has_stood_in_[version] && count.serving == 0 && count.bound > 0) return "a former stand-in keeps its clients";
+    const bool is_out_of_turn = previous_can_serve && version != previous_ && !may_succeed(version) &&
+                                count.serving > 0 && counts[previous_].serving < counts[previous_].healthy;
+    if (is_out_of_turn) return "an older version stands in before the one that served last";
+    const bool suffices = previous_can_serve && counts[previous_].healthy == counts[previous_].tasks;
+    const auto has_no_task = [&](std::size_t each) { return !is_chosen(each) || counts[each].tasks == 0; };
+    const bool has_no_chosen = has_no_task(0) && has_no_task(1) && has_no_task(2);
+    if (suffices && has_no_chosen && version != previous_ && !may_succeed(version) && count.serving > 0)
+      return "an older version stands in beside the one that served last";
+  }
+  return {};
 }
 
 std::string Intent::on_lapse(const share::Rule& next, const Counts& counts) {

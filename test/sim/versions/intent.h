@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/time.h"
 #include "share/rule.h"
 
 namespace shoal::test::versions {
@@ -33,6 +34,15 @@ class Intent {
   [[nodiscard]] std::string on_lapse(const share::Rule& next, const Counts& counts);
   /// Returns an error message if requests go to the wrong versions, or else an empty string.
   [[nodiscard]] std::string judge(const Counts& counts) const;
+  /// Checks which version stands in and, if HAProxy `binds_clients`, that no client stays with it afterwards. Call this
+  /// after each step, because it also notes the versions that stand in.
+  [[nodiscard]] std::string judge_stand_ins(const Counts& counts, bool binds_clients);
+  /// Checks a backend whose only chosen task, of `version`, has been away for the time `waited`. `may_wait` is true if
+  /// the task left on purpose and HAProxy has the hold.
+  [[nodiscard]] std::string judge_pause(std::size_t version, const Counts& counts, Duration waited,
+                                        bool may_wait) const;
+  /// Returns true if `version` has 100% and one healthy task, and only versions that are not new could replace it.
+  [[nodiscard]] bool is_only_choice(std::size_t version, const Counts& counts) const;
 
   [[nodiscard]] const share::Rule& rule() const { return rule_; }
   [[nodiscard]] bool rolled_back_serves(const Counts& counts) const;
@@ -44,6 +54,9 @@ class Intent {
   share::Rule rule_;
   std::array<bool, kVersions> is_known_{};
   std::array<bool, kVersions> is_rolled_back_{};
+  std::array<bool, kVersions> was_idle_{};  // True if the version has had no requests at some time under this rule.
+  std::array<bool, kVersions> has_stood_in_{};
+  std::size_t previous_ = kVersions;  // This version had 100% before the present one. kVersions stands for none.
 };
 
 }  // namespace shoal::test::versions

@@ -12,8 +12,9 @@ TEST_CASE("requests go to the chosen version, in whatever order tasks restart, s
   }
 }
 
-TEST_CASE("a rule that loses a part of its memory is found out") {
-  for (const Plant plant : {Plant::kForgetsVersions, Plant::kForgetsRollbacks}) {
+TEST_CASE("a sidecar that loses a part of its knowledge is found out") {
+  for (const Plant plant : {Plant::kForgetsVersions, Plant::kForgetsRollbacks, Plant::kForgetsStandIns,
+                            Plant::kForgetsOrder, Plant::kHidesStarts}) {
     bool is_found = false;
     for (std::uint64_t seed = 1; seed <= 100 && !is_found; ++seed) is_found = !run_versions(seed, plant).empty();
     CHECK(is_found);

@@ -1,5 +1,6 @@
 #include "sim/versions/world.h"
 
+#include <algorithm>
 #include <array>
 #include <span>
 #include <vector>
@@ -19,6 +20,9 @@ constexpr int kSteps = 60;
 constexpr int kHostsMax = 230;
 constexpr std::size_t kTasksMax = 9;
 constexpr Duration kSettlesWithin = 8s;
+// With the hold, a rolled-back version waits for 10 s before it stands in.
+constexpr Duration kSettlesWithHold = 15s;
+constexpr Duration kPauseStep = 250ms;
 
 sidecar::Options roomy_options() {
   sidecar::Options options = sidecar::Harness::default_options();
@@ -28,18 +32,22 @@ sidecar::Options roomy_options() {
 
 class World final : sidecar::TagSource {
  public:
-  World(std::uint64_t seed, Plant plant) : rng_(seed), plant_(plant), stage_(roomy_options()) {}
+  World(std::uint64_t seed, Plant plant)
+      : rng_(seed), plant_(plant), stage_(roomy_options()), has_hold_(seed % 2 == 0) {
+    stage_.haproxy().has_hold = has_hold_;
+    set_cookie();
+  }
 
   std::string run() {
     static constexpr std::array kEvents = {&World::scale_up,      &World::scale_up,        &World::scale_down,
                                            &World::stop_version,  &World::restart_one,     &World::restart_all,
                                            &World::toggle_health, &World::toggle_drain,    &World::command,
                                            &World::command,       &World::replace_sidecar, &World::replace_haproxy,
-                                           &World::wait};
+                                           &World::wait,          &World::pause,           &World::pause};
     start_sidecar();
     for (int step = 0; step < kSteps && hosts_ < kHostsMax && breach_.empty(); ++step) {
       tasks_.empty() ? scale_up() : (this->*kEvents[rng_.below(kEvents.size())])();
-      pass(kSettlesWithin);
+      pass(has_hold_ ? kSettlesWithHold : kSettlesWithin);
       judge();
     }
     return breach_;
@@ -60,6 +68,11 @@ class World final : sidecar::TagSource {
     return name == "version" ? task.node.view().substr(0, 2) : "";
   }
 
+  [[nodiscard]] sidecar::Prospect prospect_of(const sidecar::TaskRecord& node, std::string_view, bool) const override {
+    const bool is_shown = node.node == starting_ && plant_ != Plant::kHidesStarts;
+    return is_shown ? sidecar::Prospect::kStarting : sidecar::Prospect::kNone;
+  }
+
   // ---- tasks
 
   void announce(Task& task) {
@@ -71,26 +84,39 @@ class World final : sidecar::TagSource {
     stage_.announce(task.node, word);
   }
 
+  [[nodiscard]] std::string next_name(std::size_t version) const {
+    return std::string("v").append(std::to_string(version)).append("-").append(std::to_string(hosts_ + 1));
+  }
+
   void start(std::size_t version) {
+    tasks_.push_back({next_name(version), version, hosts_ + 1});
     const int host = ++hosts_;
-    tasks_.push_back(
-        {std::string("v").append(std::to_string(version)).append("-").append(std::to_string(host)), version, host});
     note("start " + tasks_.back().node);
     stage_.host_result[host] = sidecar::ConnectResult::kConnected;
     announce(tasks_.back());
   }
 
+  void depart(const Task& task, bool returns) {
+    const announce::Departure word{.port = 8080,
+                                   .timeout_seconds = 20,
+                                   .generation = {1, task.announcements + 1},
+                                   .returns = returns,
+                                   .holds_requests = returns};
+    static_cast<void>(stage_.core->registry().on_departure(stage_.now, task.node, word));
+    stage_.member(task.node, task.host);
+  }
+
   /// Stops or kills the task, and returns its version.
-  std::size_t end(std::size_t index) {
+  std::size_t end(std::size_t index) { return end(index, rng_.one_in(2)); }
+  std::size_t end(std::size_t index, bool crashes) {
     const Task task = tasks_[index];
     tasks_.erase(tasks_.begin() + static_cast<std::ptrdiff_t>(index));
-    const bool crashes = rng_.one_in(2);
     note((crashes ? "kill " : "stop ") + task.node);
     stage_.host_result[task.host] = sidecar::ConnectResult::kRefused;
     FakeHaproxy::Server* const server = stage_.haproxy().find("shoal", "shoal-" + task.node + "-1");
     // While no sidecar is running, HAProxy's health check detects the dead server.
     if (server != nullptr && !has_sidecar_) server->check_down = true;
-    if (has_sidecar_ && !crashes) stage_.depart(task.node, 1, task.announcements + 1);
+    if (has_sidecar_ && !crashes) depart(task, false);
     if (has_sidecar_) stage_.member(task.node, task.host, crashes ? MemberStatus::kFailed : MemberStatus::kLeft);
     return task.version;
   }
@@ -116,6 +142,38 @@ class World final : sidecar::TagSource {
       if (has_sidecar_) pass(rng_.below(rng_.one_in(4) ? 20s : 1s));
       start(version);
     }
+  }
+
+  /// Renews, restarts or kills the only task that serves, and checks who gets the requests until it is back.
+  void pause() {
+    const Counts before = count();
+    const auto serves = [this](const Task& task) { return server_serves(task); };
+    if (std::count_if(tasks_.begin(), tasks_.end(), serves) != 1) return;
+    const auto index = static_cast<std::size_t>(std::find_if(tasks_.begin(), tasks_.end(), serves) - tasks_.begin());
+    const std::size_t version = tasks_[index].version;
+    if (!intent_.is_only_choice(version, before)) return;
+    const bool renews = rng_.one_in(3);
+    const bool crashes = !renews && rng_.one_in(3);
+    if (renews) {
+      note("renew " + tasks_[index].node);
+      depart(tasks_[index], true);
+      ++tasks_[index].announcements;
+    } else {
+      end(index, crashes);
+      if (!crashes) pass(rng_.below(2s));
+      starting_ = next_name(version);
+      stage_.member(starting_, hosts_ + 1);
+      sidecar::GossipPeer& peer = stage_.core->registry()[stage_.core->registry().find(starting_)].peer;
+      peer.is_task = true;
+      peer.alive_since = stage_.now;
+    }
+    const Duration length = rng_.below(40s);
+    for (Duration waited = kPauseStep; waited < length; waited += kPauseStep) {
+      pass(kPauseStep);
+      report(intent_.judge_pause(version, count(), waited, has_hold_ && !crashes));
+    }
+    starting_.clear();
+    renews ? announce(tasks_[index]) : start(version);
   }
 
   void toggle_health() {
@@ -162,6 +220,8 @@ class World final : sidecar::TagSource {
     std::optional<share::RuleMemory> memory = in_force() == nullptr ? std::nullopt : in_force()->memory();
     if (memory && plant_ == Plant::kForgetsVersions) memory->seen.clear();
     if (memory && plant_ == Plant::kForgetsRollbacks) memory->rolled_back = 0;
+    if (memory && plant_ == Plant::kForgetsStandIns) memory->stood_in.clear();
+    if (memory && plant_ == Plant::kForgetsOrder) memory->previous = 0;
     stage_.start_sidecar();
     has_sidecar_ = true;
     stage_.change_shares({}, [this](sidecar::ShareRules& rules) {
@@ -191,7 +251,10 @@ class World final : sidecar::TagSource {
     const bool reloads = rng_.one_in(2);
     note(reloads ? "HAProxy reloads" : "HAProxy restarts");
     reloads ? stage_.haproxy().reload() : stage_.haproxy().restart();
+    set_cookie();
   }
+
+  void set_cookie() { stage_.haproxy().backend("shoal").cookie = has_hold_ ? "SRV" : ""; }
 
   void wait() {
     const bool is_long = rng_.one_in(20);
@@ -217,14 +280,21 @@ class World final : sidecar::TagSource {
 
   // ---- checks
 
+  [[nodiscard]] const FakeHaproxy::Server* server_of(const Task& task) {
+    return stage_.haproxy().find("shoal", "shoal-" + task.node + "-1");
+  }
+  [[nodiscard]] bool server_serves(const Task& task) {
+    return server_of(task) != nullptr && FakeHaproxy::serves(*server_of(task));
+  }
+
   [[nodiscard]] Counts count() {
     Counts counts{};
     for (const Task& task : tasks_) {
-      const FakeHaproxy::Server* const server = stage_.haproxy().find("shoal", "shoal-" + task.node + "-1");
+      const FakeHaproxy::Server* const server = server_of(task);
       VersionCount& own = counts[task.version];
       ++own.tasks;
       own.healthy += task.is_ready && !task.is_drained ? 1 : 0;
-      own.serving += server != nullptr && FakeHaproxy::serves(*server) ? 1 : 0;
+      own.serving += server_serves(task) ? 1 : 0;
       own.bound += server != nullptr && (server->admin & haproxy::kAdminMaintBits) == 0 ? 1 : 0;
     }
     return counts;
@@ -233,6 +303,7 @@ class World final : sidecar::TagSource {
   void judge() {
     const Counts counts = count();
     report(intent_.judge(counts));
+    report(intent_.judge_stand_ins(counts, has_hold_));
     has_warned_ = intent_.rolled_back_serves(counts) && (has_warned_ || stage_.saw(EventKind::kRolledBackServes));
     if (intent_.rolled_back_serves(counts) && !has_warned_) report("a rolled-back version serves without a warning");
   }
@@ -252,7 +323,9 @@ class World final : sidecar::TagSource {
   Rng rng_;
   const Plant plant_;
   sidecar::Harness stage_;
+  const bool has_hold_;  // True if HAProxy has the hold, and also binds clients by a cookie.
   Intent intent_;
+  std::string starting_;  // Names the task that has joined the cluster and is starting its worker, if any.
   std::vector<Task> tasks_;
   int hosts_ = 0;
   std::uint64_t rule_version_ = 0;

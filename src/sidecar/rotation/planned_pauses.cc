@@ -1,0 +1,152 @@
+#include "sidecar/rotation/planned_pauses.h"
+
+#include "sidecar/policy/tiers.h"
+#include "sidecar/rotation/share_progress.h"
+#include "sidecar/table/former_servers.h"
+
+namespace shoal::sidecar {
+namespace {
+
+// A task's tags change without any event for its backend, so a wait is reconsidered at this interval.
+constexpr Duration kPauseLookGap = 200ms;
+// A stop still counts for this long after the task has gone, in case no decision was made in between.
+constexpr Duration kStopCountsFor = 1s;
+
+bool takes_requests(const Candidate& server) { return passes_limits(server) && server.can_serve(); }
+
+/// Returns true if the task has asked for no more requests. Its server may stay in rotation for lack of others.
+bool has_stepped_aside(const Candidate& server) {
+  return server.suspicion == Suspicion::kUnready || server.cause == Cause::kKeyGone;
+}
+
+}  // namespace
+
+/// Returns null also for a task that is known only from the state file, because it may have ended long ago.
+const TaskRecord* PlannedPauses::live_task_of(std::uint32_t row) const {
+  const TaskRecord* task = task_of(table_[row], registry_);
+  if (task == nullptr && table_[row].decision().cause == Cause::kMoved) task = moved_task_of(table_[row], registry_);
+  return task == nullptr || task->is_remembered() ? nullptr : task;
+}
+
+/// Returns true if the task is ready, and its server waits only for a test connection or for its first health check.
+bool PlannedPauses::is_about_to_serve(const Server& server, const Candidate& candidate) const {
+  const TaskRecord* const task = task_of(server, registry_);
+  if (task == nullptr || !passes_limits(candidate) || candidate.is_suspect()) return false;
+  if (server.retry.is_refused() || task->reachability.was_unreachable()) return false;
+  return candidate.health == Health::kGood || (server.check.is_awaited() && server.check.result().empty());
+}
+
+/// Handles a task that has joined the cluster, but has announced no server since it started.
+void PlannedPauses::add_new_task(const BackendRule& rule, const TaskRecord& task, PauseSigns& signs) const {
+  const TagSource* const tags = rules_.tag_source();
+  if (tags == nullptr) return;
+  const bool is_default = rule.backend == options_.registry.default_pool;
+  const Prospect prospect = tags->prospect_of(task, rule.backend.view(), is_default);
+  if (prospect == Prospect::kNone) return;
+  const auto value_of = [&](std::string_view name) { return rules_.tag_of(task, name); };
+  const share::Side side = rule.rule.side_of(value_of);
+  // An orchestrator may stop the chosen version before it starts a new one, which will then take over (vacancies.h).
+  const std::string_view tag = rule.rule.version_tag();
+  const bool is_successor =
+      side == share::kOthers && rule.census.memory().is_new(share::version_id(tag, value_of(tag)));
+  if (rule.rule.wanted(side) == 0 && !is_successor) return;
+  if (prospect == Prospect::kFailing) signs.is_failing = true;
+  if (prospect == Prospect::kStarting) signs.starting_since = earlier(signs.starting_since, task.peer.alive_since);
+}
+
+/// Handles a task of a chosen version that has announced its server.
+void PlannedPauses::add_known_task(Instant now, const TaskRecord& task, PauseSigns& signs) const {
+  if (task.wish != announce::Wish::kNone) {
+    signs.is_held_out = signs.is_held_out || task.is_present();
+    return;
+  }
+  const bool is_recent = task.is_present() || now - task.membership.gone_since() < kStopCountsFor;
+  if (task.is_expected_back()) {
+    signs.is_returning = true;
+  } else if (task.by_key) {
+    // A key says "draining" before a stop, and also while a crashed worker restarts. Only the latter has a flag.
+    signs.is_stopping = signs.is_stopping || (is_recent && task.departs() && !task.has_failing_flag);
+    signs.is_failing = signs.is_failing || (is_recent && task.has_failing_flag);
+    signs.is_unexplained = signs.is_unexplained || (is_recent && !task.crashes.has_died);
+  } else if (task.stopped_at != kNever) {
+    signs.is_stopping = signs.is_stopping || is_recent;
+  } else if (task.is_present() && !task.announcement.has_departed() && (task.is_unready() || task.departs())) {
+    signs.is_failing = true;
+    signs.is_unexplained = signs.is_unexplained || !task.departs();
+  }
+}
+
+PauseSigns PlannedPauses::read_signs(Instant now, const BackendRule& rule, std::span<const std::uint32_t> rows,
+                                     std::span<const Candidate> servers) const {
+  PauseSigns signs;
+  // A task that is away has no row after HAProxy has reloaded, so search all tasks.
+  for (std::uint32_t i = 0; i < registry_.size(); ++i) {
+    const TaskRecord& task = registry_[i];
+    if (!task.used || task.is_remembered()) continue;
+    if (registry_.is_new_start(task)) {
+      add_new_task(rule, task, signs);
+    } else if (task.has_server() && task.announcement->pool == rule.backend && !task.announcement->role.is_backup &&
+               (rule.rule.wanted(task.group.side) > 0 || rule.is_new_version(task))) {
+      add_known_task(now, task, signs);
+    }
+  }
+  const TagSource* const tags = rules_.tag_source();
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    const TaskRecord* const task = live_task_of(rows[i]);
+    if (task == nullptr || table_[rows[i]].is_backup() || rule.rule.wanted(servers[i].group.side) == 0) continue;
+    signs.is_held_out = signs.is_held_out || servers[i].mark != Mark::kNone;
+    if (is_about_to_serve(table_[rows[i]], servers[i])) signs.starting_since = earlier(signs.starting_since, now);
+    if (task->is_unready() && takes_requests(servers[i]) && tags != nullptr && tags->has_healthy_worker(*task))
+      signs.serves_unready = true;
+  }
+  return signs;
+}
+
+bool PlannedPauses::update(Instant now, const BackendPolicy& policy, std::span<const std::uint32_t> rows,
+                           std::span<const Candidate> servers, Reporter& report) {
+  const std::uint32_t backend = table_[rows[0]].backend_number;
+  const haproxy::BackendName& name = table_.backend_name(backend);
+  const BackendRule& rule = *rules_.find(name.view());
+  const Tiers tiers(policy);
+  PauseServers found;
+  // Requests do not wait while HAProxy has any server for them, and the order of precedence applies as usual.
+  bool has_other_server = policy.has_static_server;
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    const Candidate& server = servers[i];
+    const TaskRecord* const task = live_task_of(rows[i]);
+    if (task == nullptr || server.weight == 0 || !takes_requests(server)) continue;
+    const Tier tier = tiers.of(server);
+    if (table_[rows[i]].is_backup() && tier != Tier::kRolledBack) {
+      has_other_server = true;
+    } else if (tier != Tier::kChosen) {
+      (tier == Tier::kRolledBack ? found.has_rolled_back : found.has_standby) = true;
+      found.other_serves = found.other_serves || server.present_weight > 0;
+      found.uses_keys = found.uses_keys || task->by_key;
+    } else if (!has_stepped_aside(server)) {
+      found.chosen_can_serve = true;
+      found.chosen_serves = found.chosen_serves || server.position == Position::kServing;
+    }
+  }
+  const Duration hold = has_hold_ && !has_other_server ? catalog_.options().config(name.view()).hold : Duration{};
+  Pause& pause = pauses_[backend];
+  const bool needs_signs = hold > Duration{} && pause.needs_signs(found);
+  const bool waits = pause.update(now, found, needs_signs ? read_signs(now, rule, rows, servers) : PauseSigns{}, hold);
+  if (waits && !waiting_.contains(backend))
+    log_side(EventKind::kChosenAwaited, name, rule.rule, share::kOthers, report);
+  waits ? waiting_.insert(backend) : waiting_.erase(backend);
+  if (waits) schedule_.plan_all_at(now + kPauseLookGap);
+  return waits;
+}
+
+void PlannedPauses::give_up(std::uint32_t backend) {
+  pauses_[backend].give_up();
+  waiting_.erase(backend);
+  schedule_.plan_all();
+}
+
+void PlannedPauses::forget(std::uint32_t backend) {
+  pauses_[backend] = {};
+  waiting_.erase(backend);
+}
+
+}  // namespace shoal::sidecar
