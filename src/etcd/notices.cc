@@ -60,6 +60,15 @@ void SidecarNotices::on_withdrawn(Instant now, std::string_view node, std::int64
   add(now, node, {lease, Flag::kFailing});
 }
 
+void SidecarNotices::on_ready(Instant now, std::string_view node) {
+  const auto found = failing_.find(node);
+  if (found == failing_.end()) return;
+  const LeaseFlags::Id id{found->second, Flag::kFailing};
+  flags_.drop(now, id);
+  interests_.erase(id);
+  failing_.erase(found);
+}
+
 void SidecarNotices::on_ejected(Instant now, std::string_view node, std::int64_t lease) {
   add(now, node, {lease, Flag::kReadmit});
 }

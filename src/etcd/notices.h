@@ -63,6 +63,8 @@ class SidecarNotices {
 
   /// Starts to poll kFailing for a deleted or draining key. `node` names the key's task, and `lease` is its last lease.
   void on_withdrawn(Instant now, std::string_view node, std::int64_t lease);
+  /// Forgets the failure of a task whose key is ready again, so that its next withdrawal is judged afresh.
+  void on_ready(Instant now, std::string_view node);
   // `on_ejected` polls kReadmit, and `tell_shared_failure` raises kSharedFailure. The effect of either call ends after
   // a few seconds, so repeat the call while the ejection or the failure persists.
   void on_ejected(Instant now, std::string_view node, std::int64_t lease);

@@ -306,6 +306,7 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
     static_cast<void>(
         registry_.on_departure(now, node, {.port = key.place.port, .pool = key.pool, .is_backup = key.role.is_backup}));
   } else {
+    registry_[index].has_failing_flag = false;
     static_cast<void>(registry_.on_announcement(
         now, node, {.port = key.place.port, .pool = key.pool, .weight = key.weight, .role = key.role}));
   }

@@ -291,7 +291,7 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
     routing_->route_service().on_declared({std::string(node), backend, 0}, value.routes);
   }
   value.draining ? departures_->add(loop_.now(), node, change.lease) : departures_->remove(loop_.now(), node);
-  if (value.draining) notices_->on_withdrawn(loop_.now(), node, change.lease);
+  value.draining ? notices_->on_withdrawn(loop_.now(), node, change.lease) : notices_->on_ready(loop_.now(), node);
 }
 
 void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value, const sidecar::KeyTags& tags) {

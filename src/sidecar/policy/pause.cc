@@ -6,9 +6,10 @@ namespace shoal::sidecar {
 namespace {
 
 // A task may leave rotation just before it says that it does so on purpose. By gossip, the second message follows at
-// once. In etcd, the sidecar needs several round trips and a poll to read the reason.
+// once. In etcd, the sidecar needs several round trips and a poll to read the reason, and a stopping task's key looks
+// like that of a drained task for 500 ms.
 constexpr Duration kExplainedWithin = 300ms;
-constexpr Duration kKeyExplainedWithin = 1s;
+constexpr Duration kKeyExplainedWithin = 1500ms;
 // The wait outlasts its last sign by this time, which bridges the steps from "starting" to a server in rotation.
 constexpr Duration kSignLastsFor = 1s;
 // Unless the sidecar extends the hold, no request waits longer than this (packaging/hold.lua).

@@ -10,7 +10,7 @@ namespace {
 // A task's tags change without any event for its backend, so a wait is reconsidered at this interval.
 constexpr Duration kPauseLookGap = 200ms;
 // A stop still counts for this long after the task has gone, in case no decision was made in between.
-constexpr Duration kStopCountsFor = 1s;
+constexpr Duration kStopCountsFor = 1500ms;
 
 bool takes_requests(const Candidate& server) { return passes_limits(server) && server.can_serve(); }
 
@@ -64,8 +64,10 @@ void PlannedPauses::add_known_task(Instant now, const TaskRecord& task, PauseSig
   if (task.is_expected_back()) {
     signs.is_returning = true;
   } else if (task.by_key) {
-    // A key says "draining" before a stop, and also while a crashed worker restarts. Only the latter has a flag.
-    signs.is_stopping = signs.is_stopping || (is_recent && task.departs() && !task.has_failing_flag);
+    // A stopping task deletes its key. A drained task keeps the key if its format can say "draining". A task whose
+    // worker has crashed raises a flag.
+    const bool has_left = !task.is_present() && (task.departs() || task.is_withdrawn) && !task.has_failing_flag;
+    signs.is_stopping = signs.is_stopping || (is_recent && has_left);
     signs.is_failing = signs.is_failing || (is_recent && task.has_failing_flag);
     signs.is_unexplained = signs.is_unexplained || (is_recent && !task.crashes.has_died);
   } else if (task.stopped_at != kNever) {

@@ -41,7 +41,7 @@ void ShareProgress::on_decided(std::uint32_t backend, const BackendPolicy& polic
   has_standby ? with_standby_.insert(backend) : with_standby_.erase(backend);
   std::uint8_t& reported = empty_sides_[backend];
   if (policy.rule == nullptr) reported = 0;
-  if (policy.rule == nullptr || !policy.knows_all_sides) return;
+  if (policy.rule == nullptr || !policy.knows_all_sides || policy.awaits_chosen) return;
   rollbacks_.on_decided(backend, rules_.find(table_.backend_name(backend).view()), report);
   const share::Rule& rule = *policy.rule;
   for (share::Side side = 0; side < share::kSidesMax; ++side) {

@@ -98,7 +98,7 @@ std::string_view why_out(Cause cause) {
     case Cause::kMoved: return "its task has moved to another port";
     case Cause::kUnclaimed: return "no known task owns it";
     case Cause::kEjected: return "it is ejected (haproxy.eject)";
-    case Cause::kStandby: return "its share is 0%, and the rule moves clients";
+    case Cause::kStandby: return "its share is 0%, and the rule moves clients or its version has stood in";
   }
   SHOAL_UNREACHABLE();
 }

@@ -38,8 +38,8 @@ void add_failing_majority(const Registry& registry, const TaskRecord& task, std:
 WorkerState worker_state_of(const Registry& registry, const TaskRecord& task) {
   if (!task.has_server() || task.announcement->port == 0) return WorkerState::kAbsent;
   if (task.by_key && is_key_of_member(registry, task)) return WorkerState::kAbsent;
-  // A task reports an unhealthy worker through a flag in etcd. After a recovery, the sidecar sees the task's key return
-  // a few seconds before it sees the flag cleared. So trust the flag only while the key is missing or draining.
+  // A task reports an unhealthy worker through a flag in etcd. The flag can outlast a recovery, so trust it only
+  // while the key is missing or draining.
   if (task.has_failing_flag && (!task.is_present() || task.departs())) return WorkerState::kFailing;
   if (!task.is_present() || task.announcement.has_departed() || task.wish != announce::Wish::kNone)
     return WorkerState::kAbsent;

@@ -65,19 +65,23 @@ std::string Intent::judge_pause(std::size_t version, const Counts& counts, Durat
 std::string Intent::judge_stand_ins(const Counts& counts, bool binds_clients) {
   const bool previous_can_serve = previous_ < kVersions && rule_.find(share_of(previous_)) == nullptr &&
                                   !is_chosen(previous_) && counts[previous_].healthy > 0;
+  VersionCount chosen;
+  for (std::size_t version = 0; version < kVersions; ++version) {
+    chosen.tasks += is_chosen(version) ? counts[version].tasks : 0;
+    chosen.healthy += is_chosen(version) ? counts[version].healthy : 0;
+  }
   for (std::size_t version = 0; version < kVersions; ++version) {
     const VersionCount& count = counts[version];
     if (is_chosen(version)) continue;
     has_stood_in_[version] = has_stood_in_[version] || (binds_clients && was_idle_[version] && count.serving > 0);
     was_idle_[version] = was_idle_[version] || count.serving == 0;
-    if (has_stood_in_[version] && count.serving == 0 && count.bound > 0) return "a former stand-in keeps its clients";
+    if (has_stood_in_[version] && chosen.healthy > 0 && count.serving == 0 && count.bound > 0)
+      return "a former stand-in keeps its clients";
     const bool is_out_of_turn = previous_can_serve && version != previous_ && !may_succeed(version) &&
                                 count.serving > 0 && counts[previous_].serving < counts[previous_].healthy;
     if (is_out_of_turn) return "an older version stands in before the one that served last";
     const bool suffices = previous_can_serve && counts[previous_].healthy == counts[previous_].tasks;
-    const auto has_no_task = [&](std::size_t each) { return !is_chosen(each) || counts[each].tasks == 0; };
-    const bool has_no_chosen = has_no_task(0) && has_no_task(1) && has_no_task(2);
-    if (suffices && has_no_chosen && version != previous_ && !may_succeed(version) && count.serving > 0)
+    if (suffices && chosen.tasks == 0 && version != previous_ && !may_succeed(version) && count.serving > 0)
       return "an older version stands in beside the one that served last";
   }
   return {};

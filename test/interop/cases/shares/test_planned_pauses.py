@@ -143,7 +143,7 @@ def rejected_version_gets_no_request(scene, by_etcd):
     end(deploy, 1)
     visitors.finish()
     if os.path.exists(bad.control_socket):
-        ask(bad, "drain", "--stop")
+        ask(bad, "drain", "v2", "--stop")
     wait_until(lambda: not os.path.exists(bad.control_socket), 30, "the end of the rejected task")
     app.start(bad, "standby")
     with app.clients("v1"):
@@ -176,7 +176,7 @@ def test_planned_pause_covers_renewals_with_etcd_alone(scene):
         app.restart(chosen, seconds=1)
     with app.clients("v2", "v1", within=AT_ONCE):
         time.sleep(0.5)
-        run(chosen, "drain")
+        run(chosen, "drain v2")
         app.wait_served_by("v1")
 
 
@@ -208,9 +208,9 @@ def test_planned_pause_is_not_assumed_for_a_crash_a_crash_loop_or_an_operators_d
         begun = time.monotonic()
         app.wait_served_by("v1")
         check(time.monotonic() - begun < AT_ONCE, f"v1 has taken over after {time.monotonic() - begun:.1f} s")
-    run(chosen, "drain")
+    run(chosen, "drain v2")
     check_takes_over_at_once()
-    run(chosen, "ready")
+    run(chosen, "ready v2")
     app.wait_served_by("v2")
     chosen.kill()
     check_takes_over_at_once()
@@ -245,7 +245,7 @@ def test_the_standby_version_that_served_last_stands_in(scene):
     app.switch_to("v4")
     run(app.proxy, f"deploy {POOL} --rollback")
     for failing, stand_in in ((third, "v2"), (second, "v1")):
-        run(failing, "drain")
+        run(failing, f"drain {failing.name}")
         app.wait_served_by(stand_in)
         with app.clients(stand_in):
             pass
