@@ -130,6 +130,14 @@ void WorldRules::on_share_lapsed(const std::string& backend) {
   });
 }
 
+void WorldRules::note_stand_ins(const std::string& backend) {
+  const sidecar::BackendRule* const known = world_.core().shares().find(backend);
+  for (std::size_t version = 0; known != nullptr && version < kTaskVersions.size(); ++version) {
+    if (known->census.memory().has_stood_in(share::version_id("version", kTaskVersions[version])))
+      entries_[backend].in_force.roles[version].has_stood_in = true;
+  }
+}
+
 // ---- computing each version's role under a rule
 
 void WorldRules::put_in_force(const std::string& backend, const share::Rule& rule, const sidecar::RuleSource& source) {

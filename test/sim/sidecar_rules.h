@@ -3,7 +3,7 @@
 //
 // For the simulation's checkers, WorldRules also computes the expected role of each version, following
 // docs/reference/shares.md. It uses only the operator's commands and the simulated tasks for this. The sidecar's own
-// record of a rule's history (RuleMemory) is merely saved and passed on when the sidecar restarts.
+// record of a rule's history (RuleMemory) is passed on when the sidecar restarts, and read only by note_stand_ins().
 #pragma once
 
 #include <array>
@@ -37,6 +37,7 @@ struct VersionRole {
   bool has_existed = false;  // True if the version certainly had tasks when the rule was set.
   // True if the latest rule set this version to 0%. That counts as a rollback if the version has tasks.
   bool is_newly_at_zero = false;
+  bool has_stood_in = false;  // True if the version has ever served in place of the chosen ones.
   // These fields record when the version last left each of three states: standby, standby with its servers disabled
   // (`shoal share --move-clients`), and may_be_rolled_back(). A field is kNever while its state lasts, and empty if the
   // state never began.
@@ -76,6 +77,9 @@ class WorldRules final : public sidecar::TagSource {
   void on_sidecar_ends();
   void on_task_heard();
   void on_share_lapsed(const std::string& backend);
+  /// Notes which versions the sidecar has decided to let stand in. HAProxy's table cannot show that, because a fault
+  /// may keep the decision from taking effect. The simulator `versions` checks that this record is complete.
+  void note_stand_ins(const std::string& backend);
 
   [[nodiscard]] std::optional<std::string_view> find(const sidecar::TaskRecord& task,
                                                      std::string_view name) const override;

@@ -32,7 +32,9 @@ bool may_lack_weight(const World& world, const Start& start, Instant since) {
 }
 
 bool may_be_closed_by_rule(const World& world, const Start& start, Instant since) {
-  return world.rules().role_of(start).moves_clients_until >= since && is_subject_to_rule(world, start, since);
+  const VersionRole& role = world.rules().role_of(start);
+  if (role.has_stood_in && role.standby_until >= since && !start.kind.is_backup) return true;
+  return role.moves_clients_until >= since && is_subject_to_rule(world, start, since);
 }
 
 bool stands_by(const World& world, const Start& start, const ModelServer* server) {

@@ -11,7 +11,8 @@ namespace shoal::test {
 /// Returns true if the task's server was allowed to have weight 0 at any time between `since` and now.
 [[nodiscard]] bool may_lack_weight(const World& world, const Start& start, Instant since);
 /// Returns true if the task's server was allowed to be in maintenance at any time between `since` and now. `shoal share
-/// --move-clients` uses maintenance to move clients with a sticky cookie off a version that has a 0% share.
+/// --move-clients` uses maintenance to move clients with a sticky cookie off a version that has a 0% share. So
+/// does the sidecar for a version that has stood in.
 [[nodiscard]] bool may_be_closed_by_rule(const World& world, const Start& start, Instant since);
 /// Returns true if `server` is on standby and its task is allowed to be. Pass null if HAProxy has no server for the
 /// task.

@@ -283,6 +283,7 @@ void World::take_events() {
     note(4 + static_cast<std::uint64_t>(event.kind), event.server.view());
     for (WorldObserver* observer : observers_) observer->on_core_event(*this, event);
     if (event.kind == sidecar::EventKind::kShareLapsed) rules_.on_share_lapsed(std::string(event.pool.view()));
+    if (event.kind == sidecar::EventKind::kCensusTaken) rules_.note_stand_ins(std::string(event.pool.view()));
     if (event.kind != sidecar::EventKind::kStandingChanged) continue;
     const auto node = std::find_if(nodes_.begin(), nodes_.end(), [&](const Node& n) { return n.name == event.node; });
     if (node != nodes_.end()) look_at_standing(static_cast<std::size_t>(node - nodes_.begin()));

@@ -1,5 +1,5 @@
 """Tests that requests wait for the chosen version while it restarts, and what happens when another version stands in.
-The tests judge by the responses that clients of `shoal proxy` get."""
+The tests judge by the responses that clients get."""
 import contextlib
 import http.client
 import os
@@ -11,7 +11,7 @@ import time
 from rig import POOL, PROGRAMS, PYTHON, SHOAL, check, etcd, hold_true, merged, test, wait_until
 from rig.cli.commands import ask, asking, end, run
 from rig.proxy.proxy import Proxy, is_of
-from rig.shares.services import CALM
+from rig.shares.services import CALM, Service, Site
 from rig.shares.visitors import Visit, Visitors, failed, versions_of
 
 SLOW_START = 6  # This is longer than the 5 s for which HAProxy lets a request wait unless the sidecar extends the hold.
@@ -235,6 +235,23 @@ def test_planned_pause_ends_when_haproxy_cannot_hold_more_requests(scene):
     chosen.start()
     with app.clients("v1", within=15):
         app.wait_served_by("v1")
+
+
+@test(seconds=200)
+def test_planned_pause_is_the_same_with_slots_and_with_a_written_file(scene):
+    service = Service(Site(scene, [POOL], modes=("slots", "file", "reload")), POOL)
+    service.start("v1")
+    chosen = service.stage("v2")
+    service.share("v2", "100%")
+    visitors = service.visitors(rate=9)
+    visitors.next(6)
+    service.stop(chosen)
+    slow = f'sleep {SLOW_START}; exec "$@"'
+    service.start("v2", more={"worker": {"command": ["/bin/sh", "-c", slow, "sh",
+                                                     *chosen[0].settings["worker"]["command"]]}})
+    visitors.next(12)
+    visits = visitors.finish()
+    check(set(versions_of(visits)) == {"v2"} and not failed(visits), f"served by {dict(versions_of(visits))}")
 
 
 @test(seconds=240)
