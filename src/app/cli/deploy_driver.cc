@@ -60,6 +60,7 @@ class DeployDriver {
       // final state of the tasks that the command started.
       if (const auto status = command_.take_exit()) deployment_.on_command_ended(*status);
       Result<cli::DeploySnapshot> seen = fetch_patiently();
+      is_outdated_ = !seen.ok();
       if (seen.ok()) deployment_.on_snapshot(seen.value());
       if (const auto error = client_.interruption()) return interrupted(*error);
       if (!seen.ok()) return has_snapshot_ ? interrupted(seen.error()) : cli::failed(seen.error());
@@ -273,7 +274,9 @@ class DeployDriver {
                 options_.backend + "`"});
     }
     if (cli::is_in_maintenance(last_.shares, options_.backend)) tell({"note", cli::maintenance_note(options_.backend)});
-    const std::string message = end.message + "; " + cli::serving_text(deployment_.serving());
+    const std::string message =
+        end.message + "; " +
+        (is_outdated_ ? "it is not known which version serves now" : cli::serving_text(deployment_.serving()));
     if (client_.format.json || end.exit_code == 0) tell({"end", message}, end.result);
     return end.exit_code == 0 ? cli::Outcome() : cli::failed(end.exit_code, plain_text(message));
   }
@@ -328,6 +331,7 @@ class DeployDriver {
   std::string untold_failure_;
   bool is_port_taken_ = false;  // True if the output of the user's command reported that a port is in use.
   bool has_snapshot_ = false;
+  bool is_outdated_ = false;  // This is true if the latest attempt to fetch a snapshot has failed.
   // `has_stopped_member_` is true if the member that we query is an old task that this deployment has stopped. Queries
   // are then expected to fail, and fall back on `last_`.
   bool has_stopped_member_ = false;

@@ -206,6 +206,7 @@ DeployStep Deployment::await_tasks() {
     tell("note", why + "; it was left from an earlier attempt");
     return start_command();
   }
+  if (const std::string why = find_failed_requests(); !why.empty()) return was_serving_ ? switch_back(why) : fail(why);
   if (auto step = await_sidecars()) return *std::move(step);
   const std::string missing = why_not_ready();
   if (has_held(missing.empty(), command_runs_ ? kForegroundTime : kStandbyTime)) return switch_over();
@@ -223,6 +224,18 @@ DeployStep Deployment::await_tasks() {
 std::string Deployment::find_failure() {
   std::string why = watch_ ? watch_->check(now_, snapshot_, tasks_, command_runs_) : "";
   return why.empty() ? command_failure() : why;
+}
+
+/// A new task can get requests before the switch: in its other backends, or if an earlier run has made the switch. The
+/// judge's other verdicts are dropped, because StartWatch knows which failures count at this stage.
+std::string Deployment::find_failed_requests() {
+  const std::optional<Casualty> casualty = judge_.casualty();
+  if (!casualty) return {};
+  if (casualty->kind == Casualty::Kind::kFailsRequests && count_where(tasks_, is_healthy_old_task) > 0) {
+    return find_casualty();
+  }
+  judge_.forget(casualty->task);
+  return {};
 }
 
 std::string Deployment::find_casualty() const {

@@ -152,6 +152,7 @@ class Deployment {
   [[nodiscard]] bool has_held(bool condition, Duration time);
   /// Returns why the new version has failed before the switch, or an empty string.
   [[nodiscard]] std::string find_failure();
+  [[nodiscard]] std::string find_failed_requests();
   /// Returns why the new version has failed since the switch, or an empty string.
   [[nodiscard]] std::string find_casualty() const;
   [[nodiscard]] std::string command_failure() const;

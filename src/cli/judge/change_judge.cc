@@ -16,6 +16,11 @@ constexpr double kLatestNewRequests = 1000;
 
 bool is_hung_server(const admin::Server& server) { return server.traffic && server.traffic->unanswered > 0U; }
 
+bool is_ejected_for_errors(const admin::Server& server) {
+  return server.state == admin::ServerState::kEjected && server.traffic &&
+         RequestTally::of(*server.traffic).failure_rate() > 0.5;
+}
+
 }  // namespace
 
 void ChangeJudge::on_snapshot(Instant now, const ClusterSnapshot& snapshot) {
@@ -92,6 +97,7 @@ void ChangeJudge::count_requests(Instant now, const TaskTable& table) {
       if (server->traffic) old.window += RequestTally::of(*server->traffic);
       old.latest += fresh;
       old.hangs = old.hangs || is_hung_server(*server);
+      old.is_ejected = old.is_ejected || is_ejected_for_errors(*server);
       // Only a task that turns unhealthy while we watch suggests a common cause.
       const bool has_turned = life.is_unhealthy && before != lives_.end() && before->second.is_healthy;
       old.is_unhealthy = old.is_unhealthy || (has_turned && !watched_.empty());
@@ -103,6 +109,7 @@ void ChangeJudge::count_requests(Instant now, const TaskTable& table) {
     if (now_seen.window.requests >= std::min(old.window.requests, kLatestOldRequests)) old.window = now_seen.window;
     (old.latest += now_seen.latest).limit(kLatestOldRequests);
     old.hangs = old.hangs || now_seen.hangs;
+    old.is_ejected = old.is_ejected || now_seen.is_ejected;
     old.is_unhealthy = old.is_unhealthy || now_seen.is_unhealthy;
   }
 }
@@ -139,6 +146,12 @@ void ChangeJudge::judge_requests(const std::string& name, const TaskRow& row, co
     }
   }
   for (const ServerAtSidecar& each : row.servers) {
+    // An ejected server gets no further requests by which we could judge it. Its sidecar has compared it with its
+    // peers.
+    if (watched.part == 1 && is_ejected_for_errors(*each.server) && !old_versions_[each.server->pool].is_ejected) {
+      return report(Casualty::Kind::kFailsRequests, name,
+                    "fails most of its requests in the backend " + each.server->pool);
+    }
     if (is_hung_server(*each.server) && !old_versions_[each.server->pool].hangs) {
       return report(Casualty::Kind::kFailsRequests, name, "accepts requests and answers none");
     }

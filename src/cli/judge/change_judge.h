@@ -71,6 +71,7 @@ class ChangeJudge {
     RequestTally window;  // This sums the servers' reports, which cover 10 to 20 s.
     RequestTally latest;  // This has only the last few requests, so it shows an outage that has just begun.
     bool hangs = false;
+    bool is_ejected = false;
     bool is_unhealthy = false;
   };
 

@@ -319,6 +319,21 @@ TEST_CASE_FIXTURE(Site, "the tasks of a rejected version never stand in for the 
   }
 }
 
+TEST_CASE_FIXTURE(Site, "a version that is ejected from its other backend fails before the switch") {
+  tasks[0].backends = started[0].backends = {"web", "api"};
+  meanwhile = [](DeploySnapshot& seen) {
+    admin::Server& server = seen.cluster.sidecars[0].servers.back();
+    if (server.node != "new") return;
+    server.state = admin::ServerState::kEjected;
+    admin::Traffic& traffic = server.traffic.emplace();
+    traffic.window_ms = 20000;
+    traffic.requests = traffic.errors = 6;
+  };
+  CHECK(deploy() == "failed");
+  CHECK(has_said("in the backend api"));
+  CHECK(steps == Lines{"v=1 100% v=2 0%", "start", "stop new", "v=2 0%"});
+}
+
 TEST_CASE_FIXTURE(Site, "a failed first version leaves no rule") {
   tasks.clear();
   started = {{"new", "2", false, false, kExit3}};
