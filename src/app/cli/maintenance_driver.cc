@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "app/cli/confirmation.h"
+#include "app/cli/etcd_tasks.h"
 #include "app/cli/wait_driver.h"
 #include "cli/steer/maintenance_verdict.h"
 #include "route/option_values.h"
@@ -31,10 +32,7 @@ bool needs_a_task(const admin::ClusterReport& report) {
                       [](const auto& sidecar) { return sidecar.maintenance && sidecar.maintenance->needs_no_task; });
 }
 
-}  // namespace
-
-cli::Outcome run_maintenance(const cli::SteerOptions& command, Client& client) {
-  if (auto failure = client.connect()) return *std::move(failure);
+cli::Outcome change_maintenance(const cli::SteerOptions& command, Client& client) {
   const Result<admin::ClusterReport> before =
       client.reports(request::kMaintenance, to_json(admin::MaintenanceRequest{command.backend}));
   if (!before.ok()) return cli::failed(before.error());
@@ -74,6 +72,14 @@ cli::Outcome run_maintenance(const cli::SteerOptions& command, Client& client) {
   json.end_object();
   if (client.format.json) out.out = text + "\n";
   return out;
+}
+
+}  // namespace
+
+cli::Outcome run_maintenance(const cli::SteerOptions& command, Client& client) {
+  cli::Outcome failure;
+  std::optional<Client> member = connect_to_steer(client, {}, failure);
+  return member ? change_maintenance(command, *member) : failure;
 }
 
 }  // namespace shoal::app

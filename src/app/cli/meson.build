@@ -5,6 +5,7 @@ app_cli_sources = files(
   'deploy_driver.cc',
   'deploy_routes.cc',
   'ejection_report.cc',
+  'etcd_tasks.cc',
   'host_status.cc',
   'maintenance_driver.cc',
   'output.cc',

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <map>
 
+#include "admin/haproxies.h"
 #include "admin/status.h"
 #include "app/cli/client/share_client.h"
 #include "app/cli/confirmation.h"
 #include "app/cli/ejection_report.h"
+#include "app/cli/etcd_tasks.h"
 #include "app/cli/wait_driver.h"
 #include "cli/control_text.h"
 #include "cli/show/control_answer.h"
@@ -79,15 +82,25 @@ SteerResult steer_one(const cli::SteerOptions& command, Client& client, const st
   return {std::string(admin::kTaskIsStopping), true};
 }
 
+/// Works like steer_one(), but uses the task's own socket if `direct` has the task.
+SteerResult steer_by_best_way(const cli::SteerOptions& command, Client& client, const EtcdTasks& direct,
+                              const std::string& task, bool& is_lost) {
+  const std::string socket = direct.socket_of(task);
+  if (socket.empty()) return steer_one(command, client, task, is_lost);
+  Client own = client.at(socket);
+  bool is_task_lost = false;
+  return steer_one(command, own, task, is_task_lost);
+}
+
 /// Sends the command to each task, and returns the tasks for which it succeeded.
-std::vector<std::string> steer_each(const cli::SteerOptions& command, Client& client,
+std::vector<std::string> steer_each(const cli::SteerOptions& command, Client& client, const EtcdTasks& direct,
                                     const std::vector<std::string>& tasks, JsonWriter& json, cli::Outcome& out) {
   json.key("tasks");
   json.begin_array();
   std::vector<std::string> done;
   bool is_lost = false;
   for (const std::string& task : tasks) {
-    const auto [error, task_is_stopping] = steer_one(command, client, task, is_lost);
+    const auto [error, task_is_stopping] = steer_by_best_way(command, client, direct, task, is_lost);
     if (task_is_stopping && command.names.empty()) {
       out.errors.push_back("note: " + plain_text(task) + " is skipped: " + error);
       continue;
@@ -137,6 +150,21 @@ std::optional<cli::Outcome> ask_about_one_task(const cli::SteerOptions& command,
   return ask_for_consent(command, servers, cli::choose_tasks(command, cluster.value().members, servers, {}).tasks);
 }
 
+/// Sends a command that names one task, which the client's shoal cannot reach, to that task's own socket. Returns
+/// nullopt unless the task uses only etcd and runs on this host.
+std::optional<Result<cli::ControlReply>> steer_directly(const cli::SteerOptions& command, Client& client) {
+  EtcdTasks direct(client);
+  if (direct.processes().empty()) return std::nullopt;
+  Result<cli::ClusterSnapshot> cluster = fetch_tasks(command, client);
+  if (!cluster.ok()) cluster = cli::ClusterSnapshot();
+  direct.join(cluster.value(), command.names);
+  const std::vector<std::string> tasks = cli::choose_tasks(command, cluster->members, cluster->servers(), {}).tasks;
+  const std::string socket = tasks.empty() ? "" : direct.socket_of(tasks[0]);
+  if (socket.empty()) return std::nullopt;
+  const std::string body = to_json(admin::SteerRequest{tasks[0], command.wish, command.stop});
+  return client.send_to_each({socket}, request::kSteer, body).front();
+}
+
 cli::Outcome steer_named_task(const cli::SteerOptions& command, Client& client) {
   const std::string& task = command.names[0];
   if (auto called_off = ask_about_one_task(command, client)) return *std::move(called_off);
@@ -147,7 +175,10 @@ cli::Outcome steer_named_task(const cli::SteerOptions& command, Client& client) 
     if (auto cluster = client.fresh_cluster(kEjectionQueryWait); cluster.ok()) before = std::move(cluster.value());
   }
   const auto tell = [&](const cli::ControlReply& reply, cli::Format format) {
-    cli::Outcome out = cli::tell_done(reply, format);
+    const Result<cli::ControlReply> last =
+        reply.status == 404 ? steer_directly(command, client).value_or(reply) : reply;
+    if (!last.ok()) return cli::failed(last.error());
+    cli::Outcome out = cli::tell_done(last.value(), format);
     if (!warning.empty() && out.exit_code != cli::kExitFailed)
       out.errors.insert(out.errors.begin(), "warning: " + warning);
     if (out.exit_code == 0 && !before.sidecars.empty()) {
@@ -159,11 +190,37 @@ cli::Outcome steer_named_task(const cli::SteerOptions& command, Client& client) 
   return client.tell({"/v1/steer"}, tell, to_json(admin::SteerRequest{task, command.wish, command.stop}));
 }
 
+/// Returns an error if a tag selects tasks with a share of 0% to be stopped while a sidecar is absent. The operator
+/// takes them for idle, but that sidecar may have missed the rule, and its HAProxy may have no other server.
+std::string why_not_to_stop(const cli::SteerOptions& command, const cli::ClusterSnapshot& cluster,
+                            const admin::ShareAnswer& shares, const std::vector<std::string>& tasks) {
+  if (!command.stop || !command.names.empty() || cluster.absent_sidecars.empty()) return {};
+  const cli::TaskTable table(cluster);
+  std::map<std::string, std::vector<std::string>> tasks_of_backends;
+  for (const admin::Server& server : cluster.servers()) tasks_of_backends[server.pool].push_back(table.task_of(server));
+  for (const auto& [backend, all] : tasks_of_backends) {
+    for (const std::string& task : cli::tasks_on_standby(backend, all, table, shares)) {
+      if (!std::binary_search(tasks.begin(), tasks.end(), task)) continue;
+      const std::string& sidecar = cluster.absent_sidecars.front();
+      return plain_text(task + " has a share of 0%, but may still get the requests of the sidecar " + sidecar + ": ") +
+             admin::absence_text(sidecar) + ". To stop the tasks anyway, name them";
+    }
+  }
+  return {};
+}
+
 cli::Outcome steer_set(const cli::SteerOptions& command, Client& client) {
-  const Result<cli::ClusterSnapshot> cluster = fetch_tasks(command, client);
+  EtcdTasks direct(client);
+  Result<cli::ClusterSnapshot> cluster = fetch_tasks(command, client);
   if (!cluster.ok()) return cli::failed(cluster.error());
+  direct.join(cluster.value(), command.names);
   const std::vector<admin::Server> servers = cluster.value().servers();
-  cli::TaskChoice choice = cli::choose_tasks(command, cluster.value().members, servers, fetch_shares(command, client));
+  admin::ShareAnswer shares;
+  shares.sidecars = fetch_shares(command, client);
+  cli::TaskChoice choice = cli::choose_tasks(command, cluster.value().members, servers, shares.sidecars);
+  if (std::string why = why_not_to_stop(command, cluster.value(), shares, choice.tasks); !why.empty()) {
+    choice.errors.push_back(std::move(why));
+  }
   cli::Outcome out{0, {}, choice.errors};
   for (const std::string& line : choice.warnings) out.errors.push_back("warning: " + line);
   if (!choice.errors.empty()) {
@@ -176,13 +233,18 @@ cli::Outcome steer_set(const cli::SteerOptions& command, Client& client) {
       !line.empty() && !may_need_consent(command)) {
     out.errors.push_back("warning: " + line);
   }
-  const auto local = command.stop && command.waits ? local_tasks(client, servers) : std::vector<LocalTask>();
+  std::vector<LocalTask> local = direct.processes();
+  if (command.stop && command.waits) {
+    for (const LocalTask& task : local_tasks(client, servers)) {
+      if (direct.socket_of(task.name).empty()) local.push_back(task);
+    }
+  }
   const bool stops_asked_task = command.stop && put_asked_task_last(client, choice.tasks);
   client.host.say_if_interrupted("what the tasks were told is not undone; `shoal servers` shows their states");
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  cli::WaitGoal goal = goal_of(command, steer_each(command, client, choice.tasks, json, out));
+  cli::WaitGoal goal = goal_of(command, steer_each(command, client, direct, choice.tasks, json, out));
   goal.ends_with_asked_task = stops_asked_task && goal.names == std::vector{choice.tasks.back()};
   if (command.wish != "ready") {
     for (const std::string& line : cli::last_server_warnings(servers, goal.names, command.stop))
@@ -216,9 +278,11 @@ void stop_tasks_through(Client& client, std::vector<std::string> tasks, cli::Wai
 }
 
 cli::Outcome run_steer(const cli::SteerOptions& command, Client& client) {
-  if (auto failure = client.connect(command.names.empty() ? "" : command.names[0])) return *std::move(failure);
+  cli::Outcome failure;
+  std::optional<Client> member = connect_to_steer(client, command.names.empty() ? "" : command.names[0], failure);
+  if (!member) return failure;
   const bool is_one_request = command.names.size() == 1 && command.backend.empty() && !command.waits;
-  return is_one_request ? steer_named_task(command, client) : steer_set(command, client);
+  return is_one_request ? steer_named_task(command, *member) : steer_set(command, *member);
 }
 
 }  // namespace shoal::app

@@ -71,6 +71,10 @@ class GoalWait {
         verdict_ = {true, 0, "the task has exited", {}, {}};
         return 0;
       }
+      if (is_nobody_left && have_all_exited_here()) {
+        verdict_ = {true, 0, "the tasks have exited", {}, {}};
+        return 0;
+      }
       return code;
     }
     cli::ClusterSnapshot& cluster = fetched.value();
@@ -124,6 +128,16 @@ class GoalWait {
       client_.host.print_problem("note: still waiting, because " + verdict_.summary);
     }
     return cli::kExitFailed;
+  }
+
+  /// Returns true if the goal is the end of tasks that all ran on this host, and none of their processes is left.
+  [[nodiscard]] bool have_all_exited_here() const {
+    std::size_t exited = 0;
+    for (const LocalTask& task : extras_.local_tasks) {
+      if (task.pid == 0 || !task.has_server || client_.host.process_at(task.socket) == task.pid) continue;
+      if (std::binary_search(goal_.names.begin(), goal_.names.end(), task.name)) ++exited;
+    }
+    return goal_.kind == cli::WaitGoal::Kind::kEnded && exited > 0 && exited == goal_.names.size();
   }
 
   int await_exits(const cli::ClusterSnapshot& cluster) {

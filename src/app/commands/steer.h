@@ -46,7 +46,7 @@ inline constexpr std::string_view kDetails =
     "Choosing tasks:\n"
     "  NAME is a task's exact node name, or its server's name in HAProxy (SERVER or BACKEND/SERVER).\n"
     "  If one NAME is unknown, nothing is changed. The command works on any member. With etcd alone,\n"
-    "  run it on the task's host or in its container, with the task's node name.\n"
+    "  it reaches the tasks on this host or in this container, and names the others.\n"
     "  -y, --yes                 Do not ask. At a terminal, drain and maint ask before they empty a\n"
     "                            backend, or reach several by a tag.\n\n"
     "Maintenance of a whole backend:\n"

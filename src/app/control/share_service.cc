@@ -12,7 +12,7 @@ namespace shoal::app {
 namespace {
 
 constexpr std::size_t kShareQueriesMax =
-    ShareService::kCommandsMax * SharesSurvey::kAtOnce + share::RuleSync::kExchangesMax;
+    ShareService::kCommandsMax * SharesSurvey::kAtOnce + share::RuleSync::kExchangesMax + RuleCopies::kTasksMost;
 // Each QueryClient in a process needs its own lane, which is a range of query ids.
 constexpr std::uint8_t kRuleLane = 1;
 
@@ -52,6 +52,7 @@ ShareService::ShareService(reactor::Loop& loop, const config::Config& config, Lo
       queries_(loop, gossip, kShareQueriesMax, kRuleLane),
       exchanges_(loop, gossip, queries_, rules_, is_sidecar(),
                  [this](const share::VersionedRule& rule, std::string_view from) { merge(rule, from); }),
+      copies_(loop, gossip, queries_, rules_),
       responder_(loop, gossip, [this](std::string_view backend) { return own_report(backend); }) {
   api.handle("/v1/shares", [this](const admin::ApiRequest&, admin::ApiReply reply) {
     admin::SidecarShares own = own_shares({});
@@ -76,6 +77,8 @@ bool ShareService::merge(const share::VersionedRule& rule, std::string_view from
   if (!rules_.merge(sealed(rule)) || !accepts_) return false;
   // An unchanged digest means that only the rule's metadata was updated, which is not worth logging.
   if (rules_.digest() != digest) log_received(rule, from);
+  // Before gossip starts, rules come only from the state file.
+  if (is_sidecar() && gossip_.started()) copies_.on_rule(rule.backend, rules_.digest() != digest);
   for (const auto& listener : listeners_) listener(rule);
   exchanges_.on_book_changed();
   return true;
@@ -115,6 +118,7 @@ admin::SidecarShares ShareService::own_shares(std::string_view backend) const {
   own.backends = view_.shares(loop_.now(), backend);
   for (admin::BackendShares& each : own.backends) {
     if (const share::VersionedRule* const rule = rules().find(each.backend)) each.version = rule->version;
+    copies_.amend(each);
   }
   return own;
 }

@@ -17,6 +17,7 @@
 #include "app/control/haproxy_directory.h"
 #include "app/control/role_view.h"
 #include "app/control/rollout_sightings.h"
+#include "app/control/rule_copies.h"
 #include "app/control/rule_exchanges.h"
 #include "app/control/share_queries.h"
 #include "app/gossip/gossip_driver.h"
@@ -88,6 +89,7 @@ class ShareService {
   void set_store(RuleStore* store) { store_ = store; }
   [[nodiscard]] RuleStore* store() const { return store_; }
   [[nodiscard]] HaproxyDirectory& haproxies() const { return haproxies_; }
+  [[nodiscard]] RuleCopies& copies() { return copies_; }
   /// Returns this member's own report on how it splits the traffic of `backend`.
   [[nodiscard]] admin::SidecarShares own_shares(std::string_view backend) const;
   /// Returns the digest of the rules, which a sidecar publishes as a gossip tag so that other members can detect
@@ -146,6 +148,7 @@ class ShareService {
   RuleStore* store_ = nullptr;
   QueryClient queries_;
   RuleExchanges exchanges_;
+  RuleCopies copies_;
   SharesResponder responder_;
   RolloutSightings rollouts_;
   std::array<Command, kCommandsMax> commands_;

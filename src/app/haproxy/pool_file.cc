@@ -66,9 +66,15 @@ void PoolFile::follow(const sidecar::Core& core) {
   timer_.at(loop_.now() + kWriteEvery);
 }
 
-void PoolFile::write_soon() {
-  if (core_ == nullptr || std::exchange(is_urgent_, true)) return;
-  timer_.at(loop_.now() + kWriteSoon);
+void PoolFile::listen(std::function<void()> on_begun, reactor::BackgroundJob::Done on_ended) {
+  on_begun_ = std::move(on_begun);
+  on_ended_ = std::move(on_ended);
+}
+
+void PoolFile::write_soon(Duration delay) {
+  if (core_ == nullptr || (std::exchange(is_urgent_, true) && urgent_delay_ <= delay)) return;
+  urgent_delay_ = delay;
+  timer_.at(loop_.now() + delay);
 }
 
 void PoolFile::close() {
@@ -86,6 +92,7 @@ void PoolFile::pump() {
   }
   written_changes_ = changes_of(*core_);
   refresh_at_ = loop_.now() + kRefreshEvery;
+  if (on_begun_) on_begun_();
   writing_.start([this] { return write(); });
 }
 
@@ -98,7 +105,8 @@ Result<void> PoolFile::write() const {
 }
 
 void PoolFile::on_written(const Result<void>& written) {
-  timer_.at(loop_.now() + (is_urgent_ ? kWriteSoon : kWriteEvery));
+  timer_.at(loop_.now() + (is_urgent_ ? urgent_delay_ : kWriteEvery));
+  if (on_ended_) on_ended_(written);
   if (written.ok() || std::exchange(failing_, true)) {
     failing_ = !written.ok();
     return;

@@ -32,8 +32,11 @@ class PoolFile {
   void follow(const sidecar::Core& core);
   /// Before each writing it adds what the core does not know.
   void set_completer(std::function<void(sidecar::LastPool&)> completer) { completer_ = std::move(completer); }
-  /// For what is rare, and matters.
-  void write_soon();
+  /// `on_begun` is called when a write takes its contents, and `on_ended` with the result of that write.
+  void listen(std::function<void()> on_begun, reactor::BackgroundJob::Done on_ended);
+  [[nodiscard]] bool is_on() const { return !path_.empty(); }
+  /// For what is rare, and matters. The write begins after `delay`, which counts from the end of a running write.
+  void write_soon(Duration delay = kWriteSoon);
   /// Writes once more, and waits for it.
   void close();
 
@@ -47,9 +50,12 @@ class PoolFile {
   std::string path_;
   const sidecar::Core* core_ = nullptr;
   std::function<void(sidecar::LastPool&)> completer_;
+  std::function<void()> on_begun_;
+  reactor::BackgroundJob::Done on_ended_;
   std::uint64_t written_changes_ = 0;
   Instant refresh_at_{};
   bool is_urgent_ = false;
+  Duration urgent_delay_{};
   bool failing_ = false;
   reactor::Timer timer_;
   reactor::BackgroundJob writing_;

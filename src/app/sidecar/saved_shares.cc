@@ -39,7 +39,13 @@ void keep_shares_in(PoolFile& file, const sidecar::LastPool& last, const sidecar
   }
   file.set_completer(
       [&core, &share_service, &tags](sidecar::LastPool& pool) { add_shares(pool, core, share_service, tags); });
-  share_service.listen([&file](const share::VersionedRule&) { file.write_soon(); });
+  share_service.listen([&file](const share::VersionedRule&) { file.write_soon({}); });
+  RuleCopies& copies = share_service.copies();
+  if (file.is_on()) copies.expect_file();
+  file.listen([&copies] { copies.on_write_begun(); },
+              [&copies](const Result<void>& written) {
+                copies.on_write_ended(written.ok() ? std::string_view() : written.error().message);
+              });
 }
 
 }  // namespace shoal::app

@@ -38,10 +38,22 @@ void choose_by_name(const SteerOptions& command, const std::string& name, const 
     return;
   }
   if (task.node.empty()) {
+    // A task that is known only from etcd is selected, as by choose_by_tags(), so that the other tasks are changed.
+    for (const admin::Server& server : servers) {
+      if (task.http_status != 404 || command.wish == "renew" || server.key.empty()) continue;
+      if (server.key != name && !is_server_named(server, name)) continue;
+      out.tasks.push_back(TaskTable(servers, members).task_of(server));
+      return;
+    }
     const SteerCommand typed{command.wish, name, command.stop};
     std::string error = task.http_status == 404 ? etcd_server_error(typed, servers) : "";
     if (error.empty() && is_without_gossip(members)) {
       error = unknown_without_gossip_error(typed, is_living_task(members[0]) ? members[0].name : "", servers);
+    }
+    // Several members without a port are this host's shoals without gossip.
+    if (error.empty() && task.http_status == 404 && command.wish != "renew" && !members.empty() &&
+        members[0].port == 0) {
+      error = unknown_without_gossip_error(typed, "", servers);
     }
     out.errors.push_back(plain_text(error.empty() ? task.error : error));
     return;

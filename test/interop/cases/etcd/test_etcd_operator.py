@@ -45,7 +45,10 @@ def test_with_etcd_alone_the_command_that_a_sidecar_names_drains_a_task_everywhe
     wait_all_serve(haproxies, foreign, *tasks)
 
     def follow(*words):
+        # While the sockets are hidden, the tasks seem to run on another host.
+        os.rename("/run/shoal", "/run/hidden")
         command = re.search(r"run `(shoal .*?)` on", refusal(proxy, *words)).group(1)
+        os.rename("/run/hidden", "/run/shoal")
         check(typed(command) == (0, ""), f"{command} fails")
 
     def server_of(who):
@@ -58,6 +61,10 @@ def test_with_etcd_alone_the_command_that_a_sidecar_names_drains_a_task_everywhe
             follow("ready", task.name)
             wait_all_serve(haproxies, foreign, *tasks)
     first = tasks[0]
+    proxy.command("drain", server_of(first))
+    wait_all_serve(haproxies, foreign, tasks[1])
+    proxy.command("ready", first.name)
+    wait_all_serve(haproxies, foreign, *tasks)
     check(f'this task is "{first.name}"' in refusal(first, "drain", "other"), "it speaks of members")
     check("registered in etcd" in first.command("explain", first.name), "it calls itself stopping")
     check("gossip is off" in proxy.command("status"), "it speaks of a cluster")

@@ -1,0 +1,137 @@
+#include "app/cli/etcd_tasks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "app/cli/client/shoal_choice.h"
+#include "cli/client/member_views.h"
+#include "cli/control_text.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kEtcdStatusWait = 2s;  // A shoal that hangs delays the command by this time.
+
+std::string folder_of_key(const std::string& key) { return key.substr(0, key.rfind('/') + 1); }
+
+/// Returns the folder in etcd that has the tasks' keys, or nullopt if the shoal is silent or does not use etcd.
+std::optional<std::string> etcd_folder_of(Client& client) {
+  const auto status = client.ask<admin::Status>(request::kStatus.within(kEtcdStatusWait));
+  if (!status.ok()) return std::nullopt;
+  const admin::Status& own = status.value();
+  if (own.sidecar && own.sidecar->etcd) return folder_of_key(own.sidecar->etcd->prefix);
+  if (own.task && own.task->etcd) return folder_of_key(own.task->etcd->key);
+  return std::nullopt;
+}
+
+/// Returns a value for the tag admin::kBackendsTag, which a ready task omits even if no sidecar lists it.
+std::string backends_in(const admin::TaskStatus& status) {
+  std::string text;
+  for (const admin::ServiceRow& service : status.services) {
+    text.append(text.empty() ? "" : " ");
+    text.append(service.pool.empty() ? admin::kDefaultBackend : std::string_view(service.pool));
+  }
+  return text;
+}
+
+}  // namespace
+
+EtcdTasks::EtcdTasks(Client& client) {
+  const config::Etcd& settings = client.loaded.config.etcd;
+  const std::optional<std::string> folder =
+      client.has_observer && !settings.endpoints.empty() ? folder_of_key(settings.prefix) : etcd_folder_of(client);
+  if (!folder) return;
+  folder_ = *folder;
+  for (const LocalTask& process : local_tasks(client, {})) {
+    Client direct = client.at(process.socket);
+    const std::vector<admin::Member> members = direct.members();
+    if (!cli::is_without_gossip(members)) continue;
+    const auto status = direct.ask<admin::Status>(request::kStatus.within(kEtcdStatusWait));
+    if (!status.ok()) continue;
+    const std::optional<admin::TaskStatus>& task = status.value().task;
+    if (task) tasks_.push_back({process, members[0], *task});
+  }
+}
+
+bool EtcdTasks::is_of_cluster(const Task& task, const cli::ClusterSnapshot& cluster) const {
+  bool has_list = false;
+  for (const admin::SidecarServers& sidecar : cluster.sidecars) {
+    has_list = has_list || (sidecar.error.empty() && sidecar.doubt.empty());
+    for (const admin::Server& server : sidecar.servers) {
+      for (const admin::ServiceRow& service : task.status.services) {
+        if (server.address == service.address && server.state != admin::ServerState::kGone) return true;
+      }
+    }
+  }
+  const std::optional<admin::EtcdKey>& key = task.status.etcd;
+  // A task that is starting or drained has no key. A key that no sidecar lists is in another etcd.
+  return key && folder_of_key(key->key) == folder_ &&
+         !(has_list && key->registered && task.status.wish.empty() && task.status.drain.empty());
+}
+
+void EtcdTasks::join(cli::ClusterSnapshot& cluster, const std::vector<std::string>& names) {
+  std::vector<Task> kept;
+  const auto keep = [&kept](const Task& task) {
+    const auto has_its_name = [&task](const Task& other) { return other.member.name == task.member.name; };
+    if (std::none_of(kept.begin(), kept.end(), has_its_name)) kept.push_back(task);
+  };
+  for (const Task& task : tasks_) {
+    if (is_of_cluster(task, cluster)) keep(task);
+  }
+  const cli::TaskTable table(cluster);
+  std::vector<std::string> unknown = names;
+  std::erase_if(unknown, [&table](const std::string& name) {
+    return table.row(name).member != nullptr || !table.row(name).servers.empty();
+  });
+  for (const Task& task : tasks_) {
+    if (std::find(unknown.begin(), unknown.end(), task.member.name) != unknown.end()) keep(task);
+  }
+  tasks_ = std::move(kept);
+  for (Task& task : tasks_) {
+    task.process.has_server = true;
+    if (cli::tag_of(task.member, admin::kBackendsTag).empty()) {
+      task.member.tags.emplace_back(admin::kBackendsTag, backends_in(task.status));
+    }
+    const auto is_it = [&task](const admin::Member& member) { return member.name == task.member.name; };
+    const auto known = std::find_if(cluster.members.begin(), cluster.members.end(), is_it);
+    (known == cluster.members.end() ? cluster.members.emplace_back() : *known) = task.member;
+  }
+  if (tasks_.empty()) return;
+  for (admin::SidecarServers& sidecar : cluster.sidecars) cli::complete_servers(sidecar.servers, cluster.members);
+}
+
+std::string EtcdTasks::socket_of(std::string_view name) const {
+  for (const Task& task : tasks_) {
+    if (task.member.name == name) return task.process.socket;
+  }
+  return {};
+}
+
+std::vector<LocalTask> EtcdTasks::processes() const {
+  std::vector<LocalTask> out;
+  out.reserve(tasks_.size());
+  for (const Task& task : tasks_) out.push_back(task.process);
+  return out;
+}
+
+std::optional<Client> connect_to_steer(Client& client, std::string_view task, cli::Outcome& failure) {
+  std::optional<cli::Outcome> refusal = client.connect(task);
+  if (!refusal) return client;
+  failure = *std::move(refusal);
+  std::string chosen;
+  std::optional<std::string> common_folder;
+  for (const std::string& socket : control_sockets_here(client.host, client.loaded)) {
+    Client direct = client.at(socket);
+    const std::vector<admin::Member> members = direct.members();
+    if (members.empty()) continue;
+    const std::optional<std::string> folder = etcd_folder_of(direct);
+    if (!cli::is_without_gossip(members) || !folder || (common_folder && folder != common_folder)) return std::nullopt;
+    common_folder = folder;
+    // Prefer a sidecar, because it outlives the tasks.
+    if (chosen.empty() || members[0].role() == MemberRole::kSidecar) chosen = socket;
+  }
+  if (chosen.empty()) return std::nullopt;
+  return client.at(chosen);
+}
+
+}  // namespace shoal::app
