@@ -11,6 +11,7 @@
 #include "app/common/process_limits.h"
 #include "app/keeper/proxy_lock.h"
 #include "app/keeper/supervised_app.h"
+#include "app/proxy/cold_start.h"
 #include "app/proxy/proxy_setup.h"
 #include "app/sidecar/sidecar_app.h"
 #include "app/task/task_app.h"
@@ -24,9 +25,9 @@ namespace shoal::app {
 namespace {
 
 int run_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input,
-               reactor::AppendFile* lock = nullptr) {
+               reactor::AppendFile* lock = nullptr, const ColdStartHooks& cold_start = {}) {
   const Result<reactor::OwnedFd> settings = input.hand_over(arguments);
-  if (settings.ok()) return run_supervised(config, arguments, settings.value().get(), lock);
+  if (settings.ok()) return run_supervised(config, arguments, settings.value().get(), lock, cold_start);
   print_problem(
       "", "cannot keep the settings for the sidecar: " + settings.error().message + "; name a regular file after -c");
   return kExitUnavailable;
@@ -41,7 +42,8 @@ int run_proxy_parent(const config::Config& config, std::vector<std::string> argu
     return fail_with(Error{prepared.error().code, adapted(prepared.error().message)});
   }
   lock.keep_only_lock();
-  const int code = run_parent(config, std::move(arguments), input, &lock);
+  const ColdStartHooks cold_start{[&] { begin_cold_start(config); }, [&] { return is_cold_start_pending(config); }};
+  const int code = run_parent(config, std::move(arguments), input, &lock, cold_start);
   const std::vector<std::string> problems = code == 1 ? port_problems(config) : std::vector<std::string>();
   for (const std::string& problem : problems) print_problem("", adapted(problem));
   return problems.empty() ? code : kExitUnavailable;

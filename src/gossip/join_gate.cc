@@ -65,6 +65,14 @@ void JoinGate::open_if_clear() {
   open();
 }
 
+bool JoinGate::has_untried_seed() const {
+  for (const Seed& seed : seeds_) {
+    const auto is_tried = [](const Address& address) { return address.is_tried; };
+    if (!seed.is_looked_up || !std::all_of(seed.addresses.begin(), seed.addresses.end(), is_tried)) return true;
+  }
+  return false;
+}
+
 void JoinGate::add_blockers(admin::Blockers& out) const {
   for (const Seed& seed : seeds_) {
     for (const Address& address : seed.addresses) {

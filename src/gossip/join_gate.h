@@ -53,6 +53,8 @@ class JoinGate {
 
   [[nodiscard]] Instant next_deadline() const { return is_open_ ? kNever : wait_until_; }
   [[nodiscard]] bool is_open() const { return is_open_; }
+  /// Returns true if the gate is closed, and the first lookup or join of some seed has not ended yet.
+  [[nodiscard]] bool has_untried_seed() const;
   /// Adds a blocker (a reason for being unready) for each address that rejects this sidecar. Addresses that have not
   /// been tried yet add none.
   void add_blockers(admin::Blockers& out) const;

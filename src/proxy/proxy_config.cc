@@ -163,6 +163,10 @@ class ConfigText : private ConfigLines {
       lines({".if version_atleast(3.1)", "tune.lua.bool-sample-conversion normal", ".endif"});
       line({"setenv SHOAL_502_PAGE ", has_page("502") ? files_.pages.at("502") : "/dev/null"});
       line({"setenv SHOAL_ROUTE_MAP ", files_.route_map});
+      if (awaits_catch_up()) {
+        line({"setenv SHOAL_START_MARK ", files_.start_mark});
+        line({"set-var proc.shoal_may_be_behind int(1)"});
+      }
       const std::string_view load = shares_lua_ ? "lua-load " : "lua-load-per-thread ";
       line({load, files_.hold_script});
       line({load, files_.routes_script});
@@ -282,6 +286,17 @@ class ConfigText : private ConfigLines {
           " if { var(txn.shoal_answer) -m found }"});
   }
 
+  /// A copy of the configuration runs with a plain sidecar, which releases no requests.
+  [[nodiscard]] bool awaits_catch_up() const { return options_.has_lua && !options_.is_for_editing; }
+
+  /// These rules must precede every use of the route map.
+  void write_catch_up_rules() {
+    if (!awaits_catch_up()) return;
+    line({"# After a cold start, requests wait until shoal has learnt what other proxies have changed meanwhile."});
+    line({"http-request lua.shoal_await_catch_up if { var(proc.shoal_may_be_behind) -m int gt 0 }"});
+    line({"http-request deny deny_status 503 if { var(txn.shoal_is_early) -m found }"});
+  }
+
   void write_public_frontend() {
     section({"frontend shoal_www"});
     write_binds(options_.http, "");
@@ -296,6 +311,7 @@ class ConfigText : private ConfigLines {
     line({"http-request set-uri %[pathq] if !{ url_beg / } { fc_http_major 1 } { path_beg / }"});
     write_tunnel_rules();
     if (options_.answers_challenges) write_challenge_rules();
+    write_catch_up_rules();
     write_forwarded_headers();
     if (options_.http && options_.https) write_redirect();
     const std::string_view own = lines_for(lines_, "frontend");
@@ -408,6 +424,7 @@ class ConfigText : private ConfigLines {
     section({"# Gets those that it has not routed: its map is no longer updated.\n", "frontend shoal_reroute"});
     line({"bind unix@", files_.reroute_socket, " mode 600 accept-proxy"});
     line({"timeout client 1h"});
+    write_catch_up_rules();
     rules_.write_response_rules();
     write_lookup();
     rules_.write_request_rules(false);
@@ -496,7 +513,9 @@ Files::Files(const std::string& directory)
       password_socket(directory + "/login.sock"),
       detour_socket(directory + "/detour.sock"),
       lock(directory + "/lock"),
-      closed_mark(directory + "/gossip-closed") {
+      closed_mark(directory + "/gossip-closed"),
+      start_mark(directory + "/catching-up"),
+      peers(directory + "/peers") {
   const auto add_page = [&](std::string_view name) {
     pages.emplace(name, std::string(directory).append("/page-").append(name).append(".html"));
   };

@@ -46,6 +46,9 @@ struct Files {
   // This empty file exists if the last `shoal proxy` in this directory had its gossip closed to strangers (encrypted,
   // loopback-only or disabled). A successor started with --replace then refuses settings that would leave gossip open.
   std::string closed_mark;
+  // While this empty file exists, a HAProxy process that starts makes all requests wait (app/proxy/cold_start.h).
+  std::string start_mark;
+  std::string peers;
 };
 
 /// Holds the user's custom haproxy.cfg lines. The key says where they go: "global", "defaults", "frontend", "backend"
@@ -61,6 +64,8 @@ inline constexpr std::string_view kOneBackend = "backend.";
 /// This runtime command is sent just before a reload, to tell the running HAProxy process that it is being replaced.
 /// Once that process is stopping, it forwards any further requests to the new process for routing.
 inline constexpr std::string_view kReplacedCommand = "set var proc.shoal_replaced int(1)";
+/// This runtime command releases the requests that wait because of Files::start_mark.
+inline constexpr std::string_view kCaughtUpCommand = "set var proc.shoal_may_be_behind int(0)";
 inline constexpr std::string_view kChallengePath = "/.well-known/acme-challenge/";
 /// Returns the Lua script with which HAProxy asks the sidecar whether an ACME challenge is one of the proxy's own.
 [[nodiscard]] std::string_view challenge_script_text();

@@ -38,6 +38,35 @@ local function answer(txn, status, body)
   txn:done(txn:reply({ status = status, headers = headers, body = body }))
 end
 
+local function now_ms()
+  local clock = core.now()
+  return clock.sec * 1000 + clock.usec // 1000
+end
+
+-- ## A cold start (src/app/proxy/cold_start.h)
+
+local CATCH_UP_MS = 4000 -- If the sidecar has not released the requests by then, they get the saved routes.
+local start_mark = os.getenv("SHOAL_START_MARK") and io.open(os.getenv("SHOAL_START_MARK"))
+local started_ms = 0
+if start_mark then
+  start_mark:close()
+  core.register_init(function() started_ms = now_ms() end)
+end
+
+local function may_be_behind(txn)
+  if math.abs(now_ms() - started_ms) >= CATCH_UP_MS then txn:set_var("proc.shoal_may_be_behind", 0) end
+  -- A process that is stopping gets no more updates. After a reload, its requests go on waiting in the next process.
+  local stopping = txn.f:stopping() -- 2.6 gives a number.
+  return tonumber(txn:get_var("proc.shoal_may_be_behind")) == 1 and (stopping == false or stopping == 0)
+end
+
+-- HAProxy cuts the wait short if the client closes its side of the connection. txn.shoal_is_early then stays set.
+action("shoal_await_catch_up", 0, function(txn)
+  txn:set_var("txn.shoal_is_early", true)
+  while may_be_behind(txn) do core.msleep(10) end
+  txn:unset_var("txn.shoal_is_early")
+end)
+
 -- ## Choosing a route
 
 -- Returns the hosts of the routes that can match `host`, best match first. No valid name is longer than 253 bytes.
@@ -230,11 +259,6 @@ local HASHING_SHARE = 0.25 -- A thread spends at most this part of its time on p
 local LONGEST_TURN_MS = 2000
 local PASSWORD_PATIENCE_MS = 5000
 local next_turn_ms = 0
-
-local function now_ms()
-  local clock = core.now()
-  return clock.sec * 1000 + clock.usec // 1000
-end
 
 -- Makes a request wait until HAProxy itself may hash its password, which takes about `microseconds`.
 local function await_turn(password, microseconds)

@@ -160,7 +160,14 @@ void ClusterJoiner::rejoin_next() {
   });
 }
 
+void ClusterJoiner::seek(std::string_view name, const Endpoint& at) {
+  if ((config_.node.local && !at.addr.is_loopback()) || same_place(at, address_.advertised())) return;
+  sought_.push_back(at);
+  runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.rejoin(now, name, {at}, out); });
+}
+
 void ClusterJoiner::on_join(const serf::JoinEvent& join) {
+  if (join.is_rejoin) std::erase_if(sought_, [&join](const Endpoint& at) { return same_place(at, join.to); });
   if (join.ok) remembered_.clear();
   if (join.ok && !join.is_rejoin) seeds_->on_joined(loop_.now(), join.to, runner_.node());
   if (join.tried && !join.is_rejoin && !gate_.is_open()) {

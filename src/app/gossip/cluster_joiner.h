@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -38,6 +39,12 @@ class ClusterJoiner {
   /// Call this instead of `start` if gossip is off.
   void start_alone();
   void on_settings_changed();
+  /// Tries once to join the member with this name. Another node that has its address now is not joined.
+  void seek(std::string_view name, const Endpoint& at);
+  /// Returns true until the seeds, the members of the snapshot and those given to `seek` have each had a first attempt.
+  [[nodiscard]] bool is_searching() const {
+    return gate_.has_untried_seed() || rejoining_.port != 0 || !sought_.empty();
+  }
 
   /// Schedules further join attempts after an attempt has ended.
   void on_join(const serf::JoinEvent& join);
@@ -82,6 +89,7 @@ class ClusterJoiner {
   std::unique_ptr<serf::Seeds> seeds_;          // This is null until `start` or `start_alone` is called.
   std::vector<serf::SnapshotNode> remembered_;  // These members of the snapshot have not been tried yet.
   Endpoint rejoining_;                          // Holds the address of the snapshot member being tried, if any.
+  std::vector<Endpoint> sought_;                // The attempts of `seek` at these addresses have not ended yet.
   bool has_joined_ = false;
   bool is_contact_stale_ = true;
   reactor::Resolver resolver_;

@@ -198,6 +198,9 @@ class GossipDriver final {
   [[nodiscard]] std::string_view name() const { return started() ? node().name() : config_.node.name; }
   /// A join has succeeded, or there is nobody to join.
   [[nodiscard]] bool joined() const { return joiner_.joined(); }
+  // ClusterJoiner describes the next two methods.
+  void seek(std::string_view name, const Endpoint& at) { joiner_.seek(name, at); }
+  [[nodiscard]] bool is_searching() const { return joiner_.is_searching(); }
   /// Open from the beginning, except in a sidecar with seeds.
   [[nodiscard]] const gossip::JoinGate& gate() const { return joiner_.gate(); }
 

@@ -16,6 +16,7 @@
 #include "app/keeper/proxy_lock.h"
 #include "app/keeper/proxy_process.h"
 #include "base/rng.h"
+#include "config/exit_codes.h"
 #include "keeper/keeper.h"
 #include "keeper/note_log.h"
 #include "keeper/routine_lines.h"
@@ -53,11 +54,12 @@ reactor::FilteredStderr stderr_for_haproxy(const config::Config& config) {
 class SupervisedApp {
  public:
   SupervisedApp(const config::Config& config, const std::vector<std::string>& arguments, int settings_fd,
-                reactor::AppendFile* lock)
+                reactor::AppendFile* lock, const ColdStartHooks& cold_start)
       : config_(config),
         arguments_(arguments),
         settings_fd_(settings_fd),
         lock_(lock),
+        cold_start_(cold_start),
         haproxy_stderr_(stderr_for_haproxy(config)),
         process_log_(config.log),
         log_(process_log_.log()),
@@ -127,7 +129,20 @@ class SupervisedApp {
   }
 
   void on_sidecar_exit(const reactor::ExitStatus& status) {
+    give_up_cold_start(status.shell_code());
     drive([&](Instant now) { keeper_.on_sidecar_exit(now, {status.shell_code()}, out_); });
+  }
+
+  /// Stops a HAProxy that waits for a sidecar which cannot start, because it would serve outdated routes indefinitely.
+  void give_up_cold_start(int code) {
+    const bool has_not_started = code == kExitUnavailable || code == config::kExitBadSettings;
+    if (!has_not_started || !is_cold_start_ || stopping_ || !cold_start_.is_pending()) return;
+    // The second attempt follows at once, and may find the port that a previous sidecar has just closed.
+    if (!std::exchange(has_sidecar_failed_, true)) return;
+    log_.error("the proxy stops, because its sidecar cannot start and its saved routes may be outdated",
+               {{"fix", "correct the sidecar's error above, and start the proxy again"}});
+    failed_start_code_ = code;
+    drive([this](Instant now) { keeper_.on_stop_signal(now, true, out_); });
   }
 
   void on_look(HaproxyLook::Answer answer, pid_t pid) {
@@ -161,6 +176,10 @@ class SupervisedApp {
   }
 
   void start_proxy() {
+    if (cold_start_.begin && keeper_.sidecar() == keeper::Keeper::SidecarState::kHeld) {
+      cold_start_.begin();
+      is_cold_start_ = true;
+    }
     std::vector<std::string> command = config_.haproxy.command;
     if (config_.proxy.is_on) command.insert(command.end(), {"-S", master_socket_of(config_) + ",mode,600"});
     std::vector<std::string> environment = haproxy_environment();
@@ -248,7 +267,7 @@ class SupervisedApp {
     } else if (std::holds_alternative<keeper::RetireProxyGroup>(effect)) {
       proxy_.retire_group();
     } else if (const auto* exit = std::get_if<keeper::Exit>(&effect)) {
-      exit_code_ = exit->code;
+      exit_code_ = failed_start_code_ != 0 ? failed_start_code_ : exit->code;
       loop_.stop();
     } else if (const auto* happened = std::get_if<keeper::Note>(&effect)) {
       note(*happened);
@@ -297,6 +316,7 @@ class SupervisedApp {
   const std::vector<std::string>& arguments_;
   const int settings_fd_;
   reactor::AppendFile* const lock_;
+  const ColdStartHooks& cold_start_;
   const reactor::FilteredStderr haproxy_stderr_;
   ProcessLog process_log_;
   Log& log_;
@@ -319,15 +339,18 @@ class SupervisedApp {
   bool stopping_ = false;
   bool is_lock_wanted_ = false;  // The next proxy waits for proxy.dir.
   bool leaves_proxy_ = false;    // HAProxy is to outlive this process.
+  bool is_cold_start_ = false;   // This process has started HAProxy before any sidecar.
+  bool has_sidecar_failed_ = false;
+  int failed_start_code_ = 0;
   int exit_code_ = kExitOk;
 };
 
 }  // namespace
 
 int run_supervised(const config::Config& config, const std::vector<std::string>& arguments, int settings_fd,
-                   reactor::AppendFile* lock) {
+                   reactor::AppendFile* lock, const ColdStartHooks& cold_start) {
   reactor::ignore_sigpipe();
-  return std::make_unique<SupervisedApp>(config, arguments, settings_fd, lock)->run();
+  return std::make_unique<SupervisedApp>(config, arguments, settings_fd, lock, cold_start)->run();
 }
 
 }  // namespace shoal::app

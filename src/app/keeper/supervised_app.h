@@ -1,6 +1,7 @@
 // `shoal sidecar -- haproxy ...`: the small parent of HAProxy and of the sidecar.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,12 @@
 #include "reactor/fs/file.h"
 
 namespace shoal::app {
+
+/// These functions are set only for `shoal proxy`; see app/proxy/cold_start.h.
+struct ColdStartHooks {
+  std::function<void()> begin{};
+  std::function<bool()> is_pending{};
+};
 
 /// The first argument of the sidecar that the parent starts: the same program with the same arguments behind it, which
 /// then supervises nothing.
@@ -17,6 +24,6 @@ inline constexpr const char* kSupervisedMark = "--supervised";
 /// `settings_fd`: becomes descriptor 3 of each sidecar; -1: none.
 /// `lock` is the lock of proxy.dir, or null. It is closed early if the next proxy asks for it during a stop.
 [[nodiscard]] int run_supervised(const config::Config& config, const std::vector<std::string>& arguments,
-                                 int settings_fd, reactor::AppendFile* lock);
+                                 int settings_fd, reactor::AppendFile* lock, const ColdStartHooks& cold_start);
 
 }  // namespace shoal::app

@@ -1,6 +1,7 @@
 # Builds the handling of routes, certificates and reloads for `shoal proxy`. A sidecar with haproxy.route_map also uses
 # the routing code.
 app_proxy_sources = files(
+  'cold_start.cc',
   'proxy_setup.cc',
   'routing.cc',
   'auth/auth_watch.cc',
@@ -29,6 +30,7 @@ app_proxy_sources = files(
   'haproxy/proxy_reloads.cc',
   'haproxy/publisher.cc',
   'haproxy/withheld_variables.cc',
+  'routes/known_peers.cc',
   'routes/mixed_backend_watch.cc',
   'routes/route_service.cc',
   'routes/route_peers.cc',

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "announce/route_codec.h"
+#include "app/control/rule_exchanges.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/words.h"
 #include "certificates/acme/challenge_request.h"
@@ -52,6 +53,8 @@ void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteServic
       std::make_unique<RouteService>(loop_, config_, log_, core, router_, reloads_.get(), std::move(tell_core));
   if (reloads_ == nullptr) return;
   tables_.set_loaded_lines(reloads_->lines());
+  known_peers_ = std::make_unique<KnownPeers>(loop_, config_);
+  if (is_cold_start_pending(config_)) cold_start_ = std::make_unique<ColdStart>(loop_, config_, log_, gossip_, core);
   auth_ = std::make_unique<AuthWatch>(loop_, config_, log_, *route_service_, *reloads_);
   serve_passwords();
   if (config_.proxy.https) {
@@ -63,6 +66,13 @@ void Routing::serve_passwords() {
   if (is_closed_ || reloads_ == nullptr || !has_passwords(config_)) return;
   if (passwords_ == nullptr) passwords_ = std::make_unique<PasswordServer>(loop_, log_);
   passwords_->listen(password_socket_of(config_));
+}
+
+void Routing::on_member(std::string_view name, const serf::Member* member) {
+  peers_.on_member(name, member);
+  if (known_peers_ != nullptr && member != nullptr && is_other_living(gossip_, *member, "sidecar")) {
+    known_peers_->add({std::string(name), member->endpoint()});
+  }
 }
 
 bool Routing::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
@@ -99,6 +109,11 @@ void Routing::poll(bool awaits_etcd) {
   if (https_ == nullptr) return;
   https_->poll();
   if (std::exchange(seen_routes_, &route_service_->routes()) != &route_service_->routes()) https_->on_hosts_changed();
+}
+
+void Routing::follow_cold_start(ColdStart::Etcd etcd) {
+  if (is_closed_ || cold_start_ == nullptr) return;
+  cold_start_->poll({etcd, peers_.is_catching_up(), is_reloading()}, *route_service_);
 }
 
 void Routing::on_hangup() {

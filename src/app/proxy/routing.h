@@ -15,7 +15,9 @@
 #include "app/proxy/auth/auth_watch.h"
 #include "app/proxy/auth/password_server.h"
 #include "app/proxy/certificates/https_service.h"
+#include "app/proxy/cold_start.h"
 #include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/routes/known_peers.h"
 #include "app/proxy/routes/route_peers.h"
 #include "app/proxy/routes/route_service.h"
 #include "proxy/backend_tables.h"
@@ -38,13 +40,15 @@ class Routing final : public RouteOwner {
 
   // The next three methods receive gossip events. Call them before passing the same event to sidecar::Core. A result of
   // true means that the message was consumed and must not be passed to other handlers.
-  void on_member(std::string_view name, const serf::Member* member) { peers_.on_member(name, member); }
+  void on_member(std::string_view name, const serf::Member* member);
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
 
   /// Call this at the end of each event loop iteration. `awaits_etcd` is true while the sidecar is still waiting to
   /// read the routes stored in etcd.
   void poll(bool awaits_etcd);
+  /// Call this after poll(), once gossip has started.
+  void follow_cold_start(ColdStart::Etcd etcd);
   /// Call this after SIGHUP has reloaded the settings.
   void on_hangup();
   void close();
@@ -93,6 +97,8 @@ class Routing final : public RouteOwner {
   std::unique_ptr<HttpsService> https_;        // This is null unless proxy.https is set.
   std::unique_ptr<AuthWatch> auth_;            // This is null except in `shoal proxy`.
   std::unique_ptr<PasswordServer> passwords_;  // This is null until proxy.auth has passwords.
+  std::unique_ptr<KnownPeers> known_peers_;    // This is null except in `shoal proxy`.
+  std::unique_ptr<ColdStart> cold_start_;      // This is null unless HAProxy has waited for this sidecar.
   const route::Routes* seen_routes_ = nullptr;
   bool is_closed_ = false;
 };

@@ -58,6 +58,10 @@ class EtcdSource {
 
   /// Returns true once all keys under the prefix have been read and reported to the core.
   [[nodiscard]] bool has_told() const { return has_told_; }
+  /// Returns true until the keys, rules and routes have been read for the first time, unless an attempt has failed.
+  [[nodiscard]] bool is_reading() const {
+    return trouble().empty() && (!has_told_ || !rules_->is_settled() || (routes_ != nullptr && routes_->is_awaited()));
+  }
   /// Returns the object that exchanges failure notices with tasks through etcd. The caller must poll it and handle its
   /// deadlines. REQUIRES: start() has been called.
   [[nodiscard]] etcd::SidecarNotices& notices() { return *notices_; }

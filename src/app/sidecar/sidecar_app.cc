@@ -508,6 +508,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
           [this](auto& core, Instant now, auto& out) { core.on_file_servers(now, config_writer_.servers(), out); });
     }
     if (routing_ != nullptr) routing_->poll(etcd_ != nullptr && etcd_->routes()->is_awaited());
+    if (routing_ != nullptr) routing_->follow_cold_start(etcd_progress());
     config_writer_.poll();
     const auto reload = routing_ != nullptr ? routing_->reload_stage() : sidecar::OwnReload::kNone;
     sidecar_->follow_file(loop_.now(), {config_writer_.file_hash(), config_writer_.servers(), reload});
@@ -520,6 +521,12 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       ready_timer_.at(loop_.now() + kSettleAfterJoin);
     }
     if (cloudwatch_ != nullptr) cloudwatch_->poll();
+  }
+
+  [[nodiscard]] ColdStart::Etcd etcd_progress() const {
+    if (etcd_ == nullptr) return ColdStart::Etcd::kAbsent;
+    if (etcd_->is_reading()) return ColdStart::Etcd::kReading;
+    return etcd_->has_told() ? ColdStart::Etcd::kRead : ColdStart::Etcd::kAbsent;
   }
 
   void follow_etcd() {

@@ -97,6 +97,13 @@ std::uint64_t RouteService::published_changes() const {
   return publisher_.published() == nullptr ? 0 : static_cast<const Snapshot*>(publisher_.published())->changes;
 }
 
+bool RouteService::is_current() const {
+  for (const sidecar::BackendRule& rule : core_.shares().all()) {
+    if (follower_.is_behind(rule.backend.view())) return false;
+  }
+  return has_caught_up_ && published_changes() == router_.changes() && !follower_.is_due(published_changes());
+}
+
 void RouteService::amend(admin::BackendShares& shares) const {
   if (shares.waits_for.empty() && follower_.is_behind(shares.backend)) {
     shares.waits_for = "HAProxy does not have the routes and options of the chosen version yet";

@@ -45,6 +45,8 @@ class RouteService final : public sidecar::RouteJudge {
   [[nodiscard]] const route::Routes& routes() const { return *routes_; }
   /// Returns true once the initial fetch of routes from other proxies and etcd has ended, and HAProxy has the result.
   [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
+  /// Returns true if HAProxy has the latest routes, with the options of the versions that the rules have chosen.
+  [[nodiscard]] bool is_current() const;
   [[nodiscard]] admin::RouteList list() const;
   [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path, const admin::RouteList& all) const;
   [[nodiscard]] std::size_t refused_tasks() const;
