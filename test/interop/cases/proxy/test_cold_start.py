@@ -117,6 +117,18 @@ def test_a_proxy_whose_gossip_port_is_taken_does_not_serve_its_saved_state(scene
 
 
 @test(seconds=90)
+def test_haproxy_ends_the_wait_by_itself_if_no_sidecar_comes(scene):
+    _, proxy = pair_with_a_task(scene)
+    proxy.start(wait=False)
+    wait_until(lambda: accepts_tcp(f"127.0.0.1:{proxy.http_port}"), 30, "the port", every=0.001)
+    proxy.signal(signal.SIGSTOP)  # shoal starts the sidecar only once HAProxy has answered on its socket.
+    try:
+        proxy.client.expect({"app.test": "web"})
+    finally:
+        proxy.signal(signal.SIGCONT)
+
+
+@test(seconds=90)
 def test_a_lone_proxy_does_not_wait_for_its_sidecar(scene):
     proxy = Proxy(scene)
     serving_task(scene, proxy, "web", "app.test")
