@@ -2,10 +2,10 @@
 
 #include <utility>
 
+#include "announce/messages.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/words.h"
 #include "reactor/fs/file.h"
-#include "serf/snapshot.h"
 
 namespace shoal::app {
 namespace {
@@ -29,7 +29,7 @@ std::vector<KnownPeers::Peer> KnownPeers::load(const config::Config& config) {
   while (!rest.empty() && peers.size() < kKnownPeersMax) {
     std::string_view line = take_until(rest, '\n');
     const std::optional<Endpoint> address = Endpoint::parse(take_until(line, ' '));
-    if (address && !line.empty() && swim::NodeName().assign(line)) peers.push_back({std::string(line), *address});
+    if (address && !line.empty() && announce::NodeName().assign(line)) peers.push_back({std::string(line), *address});
   }
   return peers;
 }
