@@ -157,11 +157,11 @@ def test_a_mistyped_auth_fails_the_deployment_and_neither_a_request_nor_a_route_
 
 
 @test(seconds=120)
-def test_a_failed_first_deployment_removes_its_routes_and_can_be_mended(scene):
+def test_a_failed_first_deployment_leaves_no_route_and_can_be_mended(scene):
     site = Site(scene)
     site.proxy.wait_serving(option_task(scene, site.proxy, "other", "other.test"))
     bad = site.task("v1", "auth=staf", "redirect_from=www.app.test")
-    site.deploy("version=v1", bad, 1, ["auth=staf is not in", f"removed the new route {APP}"])
+    site.deploy("version=v1", bad, 1, ["auth=staf is not in"])
     site.expect({APP: 404, "www.app.test": 404, "other.test": "other"})
     site.deploy("version=v1", site.task("v1", AUTH))
     check((site.who(), site.who(ALICE)) == (401, "v1"), "the mended version does not serve")

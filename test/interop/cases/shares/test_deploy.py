@@ -4,7 +4,7 @@ import os
 import pathlib
 import signal
 
-from rig import POOL, check, etcd, hold_true, test, wait_until
+from rig import POOL, check, etcd, hold_true, own_run_directory, test, wait_until
 from rig.cli.commands import begin, end, run
 from rig.clients import Traffic
 from rig.proxy.proxy import Proxy
@@ -87,6 +87,7 @@ def test_deploy_starts_a_first_version_takes_back_one_that_answers_500_and_judge
 
 @test(seconds=120)
 def test_deploy_with_etcd_alone_stops_the_tasks_on_its_host_and_names_the_others(scene):
+    own_run_directory()
     cluster, haproxy = etcd.Cluster(scene), scene.haproxy()
     sidecar = scene.sidecar(haproxy, more=cluster.settings())
     service = Service(scene, sidecar, haproxy.http_port, cluster.settings(value="json"))

@@ -2,7 +2,7 @@
 import os
 import signal
 
-from rig import POOL, check, etcd, test, wait_until
+from rig import POOL, check, etcd, own_run_directory, test, wait_until
 from rig.cli.commands import ask, end, run, said
 from rig.clients import Traffic
 from rig.proxy.proxy import Proxy
@@ -40,9 +40,25 @@ def test_deploy_does_not_take_the_running_tasks_of_a_used_tag_for_a_new_release(
 
 @test(seconds=150)
 def test_deploy_with_etcd_alone_does_not_take_the_running_tasks_of_a_used_tag_for_a_new_release(scene):
+    own_run_directory()
     cluster, haproxy = etcd.Cluster(scene), scene.haproxy()
     sidecar = scene.sidecar(haproxy, more=cluster.settings())
     check_used_tags_are_refused(Service(scene, sidecar, haproxy.http_port, cluster.settings(value="json")), findable)
+
+
+@test(seconds=90)
+def test_deploy_with_etcd_alone_ignores_a_task_of_another_cluster_on_its_host(scene):
+    own_run_directory()
+    cluster, haproxy = etcd.Cluster(scene), scene.haproxy()
+    sidecar = scene.sidecar(haproxy, more=cluster.settings())
+    service = Service(scene, sidecar, haproxy.http_port, cluster.settings(value="json"))
+    stranger = findable(service.task("stranger", "v2", more={"etcd": {"prefix": "/staging/"}})).start(wait=False)
+    wait_until(lambda: cluster.get("/staging/"), 30, "the other cluster's key")
+    service.task("old", "v1").start()
+    run(sidecar, "wait --serving 1 --timeout 40s")
+    service.deploy("version=v2 --timeout 20s", background(service.task("new", "v2")))
+    service.check_serves("new")
+    check(stranger.running(), "the other cluster's task was stopped")
 
 
 @test(seconds=60)
