@@ -41,6 +41,7 @@ void visit(V& v, RenewReport& x) {
   v("warm_up_ms", x.warm_up_ms);
   v("is_undone", x.is_undone);
   v("lacks_hold", x.lacks_hold);
+  v("unconfirmed", x.unconfirmed);
 }
 
 RenewReport too_old_to_renew() {

@@ -76,6 +76,8 @@ struct RenewReport {
   // In a response to kCheck, this is set if the worker would be stopped first, and some HAProxy cannot let requests
   // wait meanwhile.
   std::optional<bool> lacks_hold{};
+  // After a return to the old worker, the HAProxies of these sidecars may still use the new worker's port.
+  std::optional<std::vector<std::string>> unconfirmed{};
   // If `fix` has kLockHint, this is the length of the advice before it. Only the decoder sets this, for the command.
   std::optional<std::size_t> lock_hint_at{};
 };

@@ -22,12 +22,10 @@ void RollCall::on_answers(Instant now, std::span<const Survey::Sidecar> sidecars
   if (is_survey_stale_) return;
   const bool is_first = readers_ == Readers::kUnasked;
   for (const Survey::Sidecar& sidecar : sidecars) {
-    if (sidecar.answer != kMovesQuestion) continue;
-    if (is_first) {
-      awaited_.push_back(sidecar.name);
-    } else {
-      std::erase(awaited_, sidecar.name);
-    }
+    const bool follows = sidecar.answer == kMovesQuestion;
+    // A silent sidecar is awaited too. If it turns out to be too old, it never confirms, and the move fails harmlessly.
+    if (is_first && (follows || !sidecar.answer)) awaited_.push_back(sidecar.name);
+    if (!is_first && follows) std::erase(awaited_, sidecar.name);
   }
   if (!is_first) return;
   readers_ = sidecars.empty()                    ? Readers::kNone

@@ -32,7 +32,7 @@ class RollCall {
   void reset();
 
   [[nodiscard]] Readers readers() const { return readers_; }
-  /// Returns true if a sidecar that reported support in the first survey has not yet answered a later survey.
+  /// Returns true if a sidecar from the first survey has not yet reported support in a later survey.
   [[nodiscard]] bool misses_a_sidecar() const { return !awaited_.empty(); }
 
  private:

@@ -113,6 +113,10 @@ void Renewal::retire(Instant now) {
   next_ = now + options_.drain_share;
 }
 
+void Renewal::prolong(Instant now) {
+  if (state_ == State::kRetiring) next_ = now + options_.drain_share;
+}
+
 void Renewal::on_drained(Instant now, SupervisorOutbox& out) {
   if (state_ == State::kRetiring) stop(now, next_ - options_.drain_share + options_.end_grace, out);
 }

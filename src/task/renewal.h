@@ -60,6 +60,8 @@ class Renewal final {
   [[nodiscard]] std::uint32_t swap(std::uint32_t serving);
   /// The generation that stands by is not needed any more.
   void retire(Instant now);
+  /// The retiring generation still gets requests, so its time for them begins again.
+  void prolong(Instant now);
   /// The retiring generation has no request left.
   void on_drained(Instant now, SupervisorOutbox& out);
 

@@ -83,6 +83,7 @@ void Renewer::on_worker_ready(Instant now, std::uint32_t generation, bool has_ow
     has_shared_ = false;
     step_ = Step::kTrial;
     since_ = now;
+    clock_.start(now, probation_);
   }
   if (goes_on_trial && is_beside) return supervisor_.keep_newcomer_waiting();
   supervisor_.on_worker_ready(now, generation, out);
@@ -124,7 +125,12 @@ void Renewer::observe(const SupervisorOutbox& out) {
 }
 
 void Renewer::step(Instant now, const Facts& facts, SupervisorOutbox& out) {
-  if (supervisor_.is_former_retiring() && facts.is_former_port_idle) return supervisor_.stop_former(now, out);
+  if (facts.is_former_needed) {
+    supervisor_.keep_former(now);
+  } else if (supervisor_.is_former_retiring() && facts.is_former_port_idle) {
+    return supervisor_.stop_former(now, out);
+  }
+  clock_.follow(now, probation_ > Duration{} ? facts.sight : Sight{});
   if (facts.fails_requests && is_exposed()) return reject(now, RenewalFault::kFailsRequests, out);
   switch (step_) {
     case Step::kNone: return begin(now, facts.way, out);
@@ -167,9 +173,11 @@ void Renewer::judge_trial(Instant now, Check health, SupervisorOutbox& out) {
 
 void Renewer::judge_sharing(Instant now, SupervisorOutbox& out) {
   if (generation_ == supervisor_.generation()) {  // The old worker has died, and the new one has taken over.
-    return begin_probation(now, probation_ - (now - since_));
+    step_ = Step::kProbation;
+    since_ = probation_began_at_ = now;
+    return;
   }
-  if (shares_socket() && now - since_ < probation_) return;
+  if (shares_socket() && !clock_.is_over(now)) return;
   has_shared_ = shares_socket();
   step_ = Step::kChanging;
   supervisor_.on_worker_ready(now, generation_, out);
@@ -178,7 +186,12 @@ void Renewer::judge_sharing(Instant now, SupervisorOutbox& out) {
 void Renewer::begin_probation(Instant now, Duration length) {
   step_ = Step::kProbation;
   since_ = probation_began_at_ = now;
-  probation_ends_at_ = now + (supervisor_.has_fallback() ? std::max(length, kStandBy) : length);
+  clock_.start(now, supervisor_.has_fallback() ? std::max(length, kStandBy) : length);
+}
+
+bool Renewer::is_probation_over(Instant now) const {
+  // Without a fallback, waiting for a sidecar protects nothing, and would hold up the renewal that brings a fix.
+  return clock_.is_over(now) || (is_wanted_ && !supervisor_.has_fallback() && clock_.is_overdue(now));
 }
 
 void Renewer::judge_move(Instant now, Check move, SupervisorOutbox& out) {
@@ -192,7 +205,7 @@ void Renewer::judge_move(Instant now, Check move, SupervisorOutbox& out) {
   if (move == Check::kPending) return;
   if (step_ == Step::kMoving) begin_probation(now, probation_);
   since_ = now;
-  if (now < probation_ends_at_) return;
+  if (!is_probation_over(now)) return;
   if (supervisor_.has_fallback()) supervisor_.retire_former(now, out);
   finish(RenewalFault::kNone);
 }

@@ -12,6 +12,8 @@
 //   Probation  The new worker serves alone. If it dies, turns unhealthy or fails its requests, the renewal fails, and
 //              the fallback takes over again if there is one.
 //
+// Sharing and Probation last longer while some HAProxy cannot be seen (probation_clock.h).
+//
 // Each worker has a sequence number, called its generation. A renewal request is satisfied by the next worker that
 // starts, even after a crash, because any new worker runs the updated program. So that worker's generation serves as
 // the request's id, or "ticket".
@@ -21,6 +23,7 @@
 #include <optional>
 
 #include "base/containers.h"
+#include "task/probation_clock.h"
 #include "task/renewal_progress.h"
 #include "task/supervisor.h"
 
@@ -49,6 +52,8 @@ class Renewer final {
     bool is_former_port_idle = false;  // True if no request is in flight on the port that the HAProxies used before.
     bool holds_requests = false;       // True if every HAProxy lets requests wait while their backend is empty.
     bool fails_requests = false;       // True if the sidecars have seen the new worker fail.
+    bool is_former_needed = false;     // True if some HAProxy may have no other worker than the rejected one.
+    Sight sight{};
   };
 
   explicit Renewer(Supervisor& supervisor, Duration probation = {}) : supervisor_(supervisor), probation_(probation) {}
@@ -97,6 +102,7 @@ class Renewer final {
   void begin(Instant now, RenewalWay way, SupervisorOutbox& out);
   void judge_trial(Instant now, Check health, SupervisorOutbox& out);
   void judge_sharing(Instant now, SupervisorOutbox& out);
+  [[nodiscard]] bool is_probation_over(Instant now) const;
   void begin_probation(Instant now, Duration length);
   void judge_move(Instant now, Check move, SupervisorOutbox& out);
   void judge_change(Instant now, bool holds_requests, SupervisorOutbox& out);
@@ -109,7 +115,7 @@ class Renewer final {
   Step step_ = Step::kNone;
   Instant since_{};  // The step began at this time. In kProbation, all HAProxies last had the new port at this time.
   Instant probation_began_at_{};
-  Instant probation_ends_at_{};
+  ProbationClock clock_;
   bool has_shared_ = false;       // True if the new worker has passed kSharing.
   std::uint32_t generation_ = 0;  // Identifies the new worker to which `step_` applies.
   bool has_own_port_ = false;

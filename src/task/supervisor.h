@@ -191,6 +191,8 @@ class Supervisor final {
   void move_to_newcomer(Instant now, SupervisorOutbox& out);
   /// Gives the former generation the time of a drain for its requests. REQUIRES: has_fallback().
   void retire_former(Instant now, SupervisorOutbox& out);
+  /// Starts the time of the former generation's drain again.
+  void keep_former(Instant now) { renewal_.prolong(now); }
   void stop_former(Instant now, SupervisorOutbox& out);
   /// Ends the new generation, if the old one can still serve.
   void give_up_renewal(Instant now, Note::Kind why, SupervisorOutbox& out);

@@ -52,6 +52,7 @@ class GossipControl {
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] HaproxyDirectory& haproxies() { return haproxies_; }
   [[nodiscard]] ShareService& shares() { return shares_; }
+  [[nodiscard]] QueryClient& queries() { return queries_; }
   [[nodiscard]] ServersResponder& servers_responder() { return servers_responder_; }
   [[nodiscard]] ReportResponder& report_responder() { return report_responder_; }
   [[nodiscard]] ReportSurvey& report_survey() { return maintenance_api_.survey(); }

@@ -9,6 +9,8 @@
 namespace shoal::app {
 namespace {
 
+/// A sidecar supports the query `servers` if the version in its gossip tag `shoal` is at least this value.
+constexpr std::uint32_t kTellsServers = 2;
 /// These are the timeouts of a query's three attempts. The first exceeds ServersResponder::kConfirmMost, the time for
 /// which a sidecar may delay its response.
 constexpr std::array<Duration, 3> kPageWaits = {400ms, 600ms, 1s};
@@ -90,6 +92,10 @@ admin::Server server_of(const announce::ServerNote& note) {
 }
 
 }  // namespace
+
+bool tells_servers(const serf::Member& sidecar) {
+  return shoal_version(wire::tag_value(sidecar.meta(), kShoalTag)) >= kTellsServers;
+}
 
 ServersResponder::ServersResponder(reactor::Loop& loop, GossipDriver& gossip, RoleView& view)
     : loop_(loop), gossip_(gossip), view_(view), timer_(loop, [this] { settle(); }) {

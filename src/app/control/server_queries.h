@@ -19,6 +19,9 @@
 
 namespace shoal::app {
 
+/// Returns false if this sidecar is too old for the query `servers`.
+[[nodiscard]] bool tells_servers(const serf::Member& sidecar);
+
 /// Responds to the query `servers`. This class runs in a sidecar.
 class ServersResponder {
  public:

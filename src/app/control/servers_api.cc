@@ -6,12 +6,6 @@
 #include <utility>
 
 namespace shoal::app {
-namespace {
-
-/// A sidecar supports the query `servers` if the version in its gossip tag `shoal` is at least this value.
-constexpr std::uint32_t kTellsServers = 2;
-
-}  // namespace
 
 ServersApi::ServersApi(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, QueryClient& queries,
                        StatusDesk& status, ServersResponder& responder, const ShareService& shares,
@@ -47,7 +41,7 @@ std::vector<const serf::Member*> ServersApi::sidecars_to_ask() const {
     const serf::Member& member = gossip_.members()[gossip_.members().slots()[i]];
     const bool is_here = member.status == serf::Status::kAlive && member.role() == MemberRole::kSidecar;
     if (!is_here || member.name.view() == gossip_.node().name()) continue;
-    if (shoal_version(wire::tag_value(member.meta(), kShoalTag)) >= kTellsServers) out.push_back(&member);
+    if (tells_servers(member)) out.push_back(&member);
   }
   return out;
 }
@@ -131,7 +125,7 @@ void ServersApi::answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists
     if (member.status != serf::Status::kAlive || member.role() != MemberRole::kSidecar) continue;
     const auto is_its = [&member](const admin::SidecarServers& list) { return list.name == member.name.view(); };
     if (std::any_of(lists.begin(), lists.end(), is_its)) continue;
-    const bool is_old = shoal_version(wire::tag_value(member.meta(), kShoalTag)) < kTellsServers;
+    const bool is_old = !tells_servers(member);
     admin::SidecarServers& list = lists.emplace_back();
     list.name = member.name.view();
     list.error = is_old ? "it is too old to list its servers"

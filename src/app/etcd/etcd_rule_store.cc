@@ -92,7 +92,9 @@ void EtcdRuleStore::ask_each(std::string question, std::vector<std::string> skip
   begin({std::move(question), std::nullopt, std::move(skipped)},
         [this, done = std::move(done)](const etcd::Survey::Result& found) {
           const bool is_asked = found.outcome == etcd::Survey::Outcome::kAsked;
-          done(is_asked ? Answers{{}, found.sidecars} : Answers{kNotAskedThroughEtcd + reason_of(found.failure), {}});
+          if (is_asked) return done({{}, found.sidecars});
+          const bool is_forbidden = found.failure.code == etcd::Code::kPermissionDenied;
+          done({kNotAskedThroughEtcd + reason_of(found.failure), {}, is_forbidden});
         });
 }
 

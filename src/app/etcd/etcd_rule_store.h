@@ -57,6 +57,7 @@ class EtcdRuleStore final : public RuleStore, public HaproxyStore {
   struct Answers {
     std::string error;  // If the sidecars could not be queried, this gives the reason and the fix.
     std::vector<etcd::Survey::Sidecar> sidecars;
+    bool is_forbidden = false;  // True if the error is that etcd has denied the permission.
   };
   /// Sends `question` to all sidecars except those in `skipped`. Calls `done` once, asynchronously, within 3 s.
   void ask_each(std::string question, std::vector<std::string> skipped, std::function<void(const Answers&)> done);

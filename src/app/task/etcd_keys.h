@@ -55,6 +55,8 @@ class EtcdKeys {
   /// Asks the sidecars whether they support a task changing its port, if `roll_call` decides that such a query is due.
   /// `roll_call` receives the responses, and must stay valid until the event loop has stopped.
   void call_roll(etcd::RollCall& roll_call);
+  /// Returns the means to ask the sidecars through etcd, or null without etcd.
+  [[nodiscard]] EtcdRuleStore* sidecars() const { return rules_.get(); }
   /// Sets whether a port change counts as complete only after a sidecar has confirmed it.
   void require_confirmation(bool is_required);
   /// Returns the proxies' progress in switching to the new port, after say_ready() has changed a port.

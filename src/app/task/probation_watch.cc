@@ -1,23 +1,18 @@
 #include "app/task/probation_watch.h"
 
-#include <algorithm>
 #include <utility>
+
+#include "app/task/port_witness.h"
 
 namespace shoal::app {
 namespace {
 
-// Clients get a bad worker's errors for up to this long before the task knows. Each survey makes every sidecar read
-// HAProxy's counters, so a much shorter pause would burden a large cluster.
-constexpr Duration kSurveyPause = 300ms;
-// A silent sidecar delays a survey by several seconds. The renewal begins without it after this time.
+// The renewal begins after this time even if some sidecar has not shown the old worker's traffic.
 constexpr Duration kBaselineWait = 1s;
 // While two workers accept on one socket, HAProxy counts them as one server, and each gets about half of its requests.
 constexpr double kPartOfSharedSocket = 0.5;
 
 }  // namespace
-
-ProbationWatch::ProbationWatch(const TaskParts& task, const task::Renewer& renewer, Cluster cluster)
-    : task_(task), renewer_(renewer), cluster_(cluster) {}
 
 void ProbationWatch::poll(bool may_have_company) {
   const Instant now = task_.loop.now();
@@ -26,45 +21,35 @@ void ProbationWatch::poll(bool may_have_company) {
     judge_ = {};
     old_addresses_.clear();
     has_baseline_ = false;
-    began_at_ = next_survey_at_ = now;
+    began_at_ = now;
+    version_ = 0;
   }
   if (ticket == 0) return;
-  const std::string name(cluster_.gossip.name());
+  const std::string name(gossip_.name());
+  has_baseline_ = has_baseline_ || renewer_.is_exposed();
   if (!renewer_.is_exposed()) {
     judge_.forget(name);
-  } else if (has_baseline_) {
+  } else {
     judge_.watch(name, renewer_.shares_socket() ? kPartOfSharedSocket : 1);
   }
   // A peer that gets the same version on its old port looks like the old version, and would excuse the failures.
   trusts_peers_ = !may_have_company || !renewer_.shares_socket();
-  if (now < next_survey_at_) return;
-  asked_at_ = now;
-  next_survey_at_ = kNever;
-  cluster_.api.dispatch(admin::ApiPath("/v1/survey").endpoint(), {}, admin::ApiReply(*this, ticket));
+  if (std::exchange(version_, sidecars_.version()) != sidecars_.version()) read_lists();
 }
 
 bool ProbationWatch::awaits_baseline() const {
-  return ticket_ != 0 && !has_baseline_ && task_.loop.now() - began_at_ < kBaselineWait;
+  return ticket_ != 0 && sidecars_.sight().until < began_at_ && task_.loop.now() - began_at_ < kBaselineWait;
 }
 
-void ProbationWatch::respond(std::uint64_t ticket, int status, std::string_view body, admin::Content /*content*/) {
-  if (ticket != ticket_) return;
-  const Instant now = task_.loop.now();
-  // In a large cluster a survey takes longer, and the pause grows with it.
-  next_survey_at_ = now + std::clamp<Duration>(now - asked_at_, kSurveyPause, 1s);
-  cli::ClusterSnapshot snapshot;
-  if (status != 200 || !from_json(body, snapshot.sidecars)) return;
-  // The member lets the judge recognise this task's keys in etcd.
-  admin::Member& self = snapshot.members.emplace_back();
-  self.name = cluster_.gossip.name();
-  self.status = admin::MemberState::kAlive;
-  self.tags = {{"role", "task"}};
-  if (!std::exchange(has_baseline_, true)) {
-    for (const admin::Server& server : snapshot.servers()) old_addresses_.insert(server.address);
-  } else {
+void ProbationWatch::read_lists() {
+  cli::ClusterSnapshot snapshot = own_snapshot(gossip_.name(), sidecars_.lists(began_at_));
+  if (has_baseline_) {
     drop_misleading_servers(snapshot);
+  } else {
+    for (const admin::Server& server : snapshot.servers()) old_addresses_.insert(server.address);
+    has_baseline_ = !snapshot.sidecars.empty() && !awaits_baseline();
   }
-  judge_.on_snapshot(now, snapshot);
+  judge_.on_snapshot(task_.loop.now(), snapshot);
 }
 
 /// The judge takes all servers of this task for the new version, and all others for the old one. That is wrong for the
@@ -75,10 +60,7 @@ void ProbationWatch::drop_misleading_servers(cli::ClusterSnapshot& snapshot) con
   const auto is_misleading = [&](const admin::Server& server) {
     if (table.task_of(server) != whole.members[0].name)
       return !trusts_peers_ || !old_addresses_.contains(server.address);
-    for (std::size_t i = 0; i < task_.services.size(); ++i) {
-      if (server.address.ends_with(":" + std::to_string(task_.services.port(i)))) return false;
-    }
-    return true;
+    return !has_current_port(server, task_.services);
   };
   for (admin::SidecarServers& sidecar : snapshot.sidecars) std::erase_if(sidecar.servers, is_misleading);
 }

@@ -1,30 +1,26 @@
 // ProbationWatch tells whether a task's new worker (the user's server) fails its requests. Only the sidecars see
-// HAProxy's counters, so during a renewal the task polls their server lists, and passes them to the judge that
-// `shoal renew` and `shoal deploy` use too. A task that reaches no sidecar learns nothing, and its worker passes.
+// HAProxy's counters, so during a renewal the task passes their server lists to the judge that `shoal renew` and
+// `shoal deploy` use too.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 
-#include "admin/api_dispatcher.h"
 #include "app/gossip/gossip_driver.h"
+#include "app/task/sidecar_poll.h"
 #include "app/task/task_parts.h"
 #include "cli/judge/change_judge.h"
 #include "task/renewer.h"
 
 namespace shoal::app {
 
-class ProbationWatch final : private admin::ApiResponder {
+class ProbationWatch {
  public:
-  struct Cluster {
-    admin::ApiDispatcher& api;  // The task's own API collects the server lists, as it does for a command.
-    const GossipDriver& gossip;
-  };
-
-  ProbationWatch(const TaskParts& task, const task::Renewer& renewer, Cluster cluster);
+  ProbationWatch(const TaskParts& task, const task::Renewer& renewer, const SidecarPoll& sidecars,
+                 const GossipDriver& gossip)
+      : task_(task), renewer_(renewer), sidecars_(sidecars), gossip_(gossip) {}
 
   /// Call this several times a second during a renewal, before the renewer's step. `may_have_company` is true if other
   /// tasks may be getting the same new version at this moment, as with a signal that is sent to all of them.
@@ -35,17 +31,17 @@ class ProbationWatch final : private admin::ApiResponder {
   [[nodiscard]] const std::optional<cli::Casualty>& casualty() const { return judge_.casualty(); }
 
  private:
-  void respond(std::uint64_t ticket, int status, std::string_view body, admin::Content content) override;
+  void read_lists();
   void drop_misleading_servers(cli::ClusterSnapshot& snapshot) const;
 
   const TaskParts& task_;
   const task::Renewer& renewer_;
-  Cluster cluster_;
+  const SidecarPoll& sidecars_;
+  const GossipDriver& gossip_;
   cli::ChangeJudge judge_;
   std::uint32_t ticket_ = 0;  // This identifies the renewal that is being watched.
   Instant began_at_{};
-  Instant asked_at_{};
-  Instant next_survey_at_{};  // This is kNever while a survey is in progress.
+  std::uint64_t version_ = 0;  // This is the last SidecarPoll::version() that was read.
   bool has_baseline_ = false;
   bool trusts_peers_ = true;
   std::set<std::string> old_addresses_;  // These servers existed before the new worker got requests.

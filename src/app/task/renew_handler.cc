@@ -107,12 +107,24 @@ admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
                                               : "the worker got SIGHUP, because worker.on_hup is \"forward\""};
   }
   for (const Ended& ended : ended_) {
-    if (ended.generation == generation) return ended.report;
+    if (ended.generation == generation) return with_way_back(ended);
   }
   const task::RenewalProgress progress = task_.progress(generation);
   if (progress.is_over()) return {admin::RenewState::kForgotten};
   admin::RenewReport report{admin::RenewState::kRunning, renewal_step_text(progress.stage)};
   if (progress.stage == task::RenewalStage::kProbation) report.probation_ms = to_ms(config_.worker.probation);
+  if (const std::string obstacle = task_.probation_obstacle(); report.probation_ms && !obstacle.empty())
+    report.reason = "the probation waits, because " + obstacle;
+  return report;
+}
+
+admin::RenewReport RenewHandler::with_way_back(const Ended& ended) const {
+  const PortWitness& witness = task_.witness;
+  admin::RenewReport report = ended.report;
+  if (ended.generation != witness.rejected() || !report.old_worker_serves || witness.unconfirmed().empty())
+    return report;
+  if (witness.awaits_confirmation()) return {admin::RenewState::kRunning, "going back to the old worker"};
+  report.unconfirmed = witness.unconfirmed();
   return report;
 }
 

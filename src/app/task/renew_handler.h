@@ -11,6 +11,7 @@
 
 #include "admin/renewal.h"
 #include "app/control/renew_api.h"
+#include "app/task/port_witness.h"
 #include "base/log.h"
 #include "config/config.h"
 #include "status/task/worker_advice.h"
@@ -27,6 +28,8 @@ class RenewHandler {
     std::function<task::RenewalProgress(std::uint32_t generation)> progress;
     /// Goes back to the old worker if that is still possible. May call on_ended() before returning.
     std::function<void(std::uint32_t generation)> undo;
+    std::function<std::string()> probation_obstacle;  // See TaskRenewal::probation_obstacle.
+    const PortWitness& witness;
     std::function<Duration()> warm_up_left;
     std::function<bool()> lacks_hold;  // See admin::RenewReport::lacks_hold.
     /// Rereads the settings and the keyring.
@@ -58,6 +61,8 @@ class RenewHandler {
   /// Starts to execute a request. Returns the generation of the new worker, or 0 if no new worker is needed.
   [[nodiscard]] std::uint32_t begin(bool is_reload, std::string_view from);
   [[nodiscard]] admin::RenewReport report_on(std::uint32_t generation) const;
+  /// Adds how far the HAProxies have followed the task back to its old worker.
+  [[nodiscard]] admin::RenewReport with_way_back(const Ended& ended) const;
 
   const config::Config& config_;
   Log& log_;

@@ -476,6 +476,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                 [this](std::uint32_t ticket) {
                   drive_supervisor([&](Instant now) { renewal_.renewer().undo(now, ticket, supervisor_out_); });
                 },
+            .probation_obstacle = [this] { return renewal_.probation_obstacle(); },
+            .witness = renewal_.witness(),
             .warm_up_left = [this] { return renewal_.warm_up_left(); },
             .lacks_hold = [this] { return renewal_.lacks_hold(); },
             .reread =
@@ -647,7 +649,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskStatements statements_{parts_};
   TaskDrain drain_{parts_};
   TaskDeparture departure_{parts_, statements_, drain_};
-  TaskRenewal renewal_{parts_, drain_, {control_.api(), gossip_}, [this] { step_renewal(); }};
+  TaskRenewal renewal_{parts_, drain_, {control_.queries(), gossip_}, [this] { step_renewal(); }};
   RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.

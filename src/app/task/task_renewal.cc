@@ -20,20 +20,23 @@ constexpr std::size_t kKeptPortsMax = 8;
 
 }  // namespace
 
-TaskRenewal::TaskRenewal(const TaskParts& task, TaskDrain& drain, ProbationWatch::Cluster cluster,
+TaskRenewal::TaskRenewal(const TaskParts& task, TaskDrain& drain, SidecarPoll::Cluster cluster,
                          std::function<void()> on_due)
     : task_(task),
       drain_(drain),
       renewer_(task.supervisor, task.config.worker.probation),
-      probation_(task, renewer_, cluster),
+      sidecars_(task, cluster),
+      probation_(task, renewer_, sidecars_, cluster.gossip),
+      witness_(task, sidecars_, cluster.gossip),
       timer_(task.loop, std::move(on_due)) {}
 
 void TaskRenewal::step(task::SupervisorOutbox& out) {
   using Check = task::Renewer::Check;
-  probation_.poll(may_have_company_);
+  poll_sidecars();
   if (probation_.awaits_baseline() && task_.supervisor.can_renew()) return;
   if (task_.supervisor.has_fallback() && has_unhealthy_service() && on_unhealthy(out)) return;
   if (needs_roll_call() && roll_call_.readers() == Readers::kUnasked) return task_.etcd.call_roll(roll_call_);
+  if (needs_roll_call() && roll_call_.readers() == Readers::kNone && !sidecars_.has_haproxies()) return;
   announce::MoveProgress move = move_progress();
   if (task_.supervisor.has_fallback() && move.stage >= announce::MoveStage::kDraining &&
       roll_call_.misses_a_sidecar()) {
@@ -54,8 +57,30 @@ void TaskRenewal::step(task::SupervisorOutbox& out) {
                                                                       : Check::kPassed,
                  .is_former_port_idle = is_former_port_idle(move.stage),
                  .holds_requests = task_.announcements.holds_requests(),
-                 .fails_requests = probation_.casualty().has_value()},
+                 .fails_requests = probation_.casualty().has_value(),
+                 .is_former_needed = witness_.needs_rejected_worker(),
+                 .sight = sidecars_.sight()},
                 out);
+}
+
+void TaskRenewal::poll_sidecars() {
+  if (needs_sidecars()) sidecars_.poll();
+  probation_.poll(may_have_company_);
+  witness_.follow();
+  const std::string obstacle = probation_obstacle();
+  if (std::exchange(is_probation_held_, !obstacle.empty()) || obstacle.empty()) return;
+  task_.log.warn("the probation waits until every HAProxy can be seen", {{"reason", obstacle}});
+}
+
+bool TaskRenewal::needs_sidecars() const {
+  if (witness_.awaits_confirmation() || witness_.needs_rejected_worker()) return true;
+  return renewer_.is_renewing() &&
+         (task_.config.worker.probation > Duration{} || task_.services.renewal_way() == task::RenewalWay::kNewPort);
+}
+
+std::string TaskRenewal::probation_obstacle() const {
+  const bool is_on_probation = renewer_.progress(renewer_.current_ticket()).stage == task::RenewalStage::kProbation;
+  return is_on_probation ? sidecars_.obstacle() : std::string();
 }
 
 task::RenewalWay TaskRenewal::way() const {
@@ -68,7 +93,11 @@ task::RenewalWay TaskRenewal::way() const {
     const bool can_move = !keeps_port_ && gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on();
     return can_move ? allowed : task::RenewalWay::kSameSocket;
   }
-  if (task_.etcd.is_on() && roll_call_.readers() != Readers::kAllFollow && !has_only_gossip_sidecars())
+  // The oldest sidecars leave no trace in etcd, so a task that finds none must assume one that cannot switch ports. A
+  // sidecar that is merely absent is no reason to stop first, which would leave no way back.
+  const bool finds_none = roll_call_.readers() <= Readers::kNone && !sidecars_.expects_a_sidecar();
+  if (roll_call_.readers() == Readers::kSomeCannotFollow ||
+      (task_.etcd.is_on() && finds_none && !has_only_gossip_sidecars()))
     return task::RenewalWay::kStopFirst;
   // Use a new port even if no sidecar is running. Stopping the old worker first would lose requests, because no sidecar
   // could make HAProxy queue them. A port change either completes when a sidecar returns, or fails harmlessly.
@@ -160,6 +189,8 @@ void TaskRenewal::on_worker_gone(std::uint32_t generation) {
 
 void TaskRenewal::follow(const task::SupervisorOutbox& out) {
   renewer_.observe(out);
+  witness_.follow();
+  if (!needs_sidecars()) sidecars_.stop();
   if (!renewer_.is_renewing()) may_have_company_ = keeps_port_ = false;
   const task::RenewalStage stage = renewer_.progress(renewer_.current_ticket()).stage;
   if (stage == task::RenewalStage::kStarting) health_fault_.clear();
@@ -172,9 +203,11 @@ void TaskRenewal::follow(const task::SupervisorOutbox& out) {
   task_.announcements.hold_requests(is_planned);
   // Between renewals, forget which sidecars support a port change, so that the next renewal asks them again.
   if (!needs_roll_call() && task_.supervisor.newcomer() == 0 && !task_.supervisor.has_fallback()) roll_call_.reset();
-  task_.etcd.require_confirmation(task_.supervisor.has_fallback() && !has_only_gossip_sidecars());
+  // A sidecar that starts after the change of port finds a new key, and confirms no change. Its list must do instead.
+  task_.etcd.require_confirmation(task_.supervisor.has_fallback() && !has_only_gossip_sidecars() &&
+                                  !witness_.have_all_followed());
   task_.etcd.hold_requests(is_planned);
-  timer_.at(renewer_.is_busy() ? task_.loop.now() + kRenewalPoll : kNever);
+  timer_.at(renewer_.is_busy() || needs_sidecars() ? task_.loop.now() + kRenewalPoll : kNever);
   if (std::exchange(on_trial_, renewer_.on_trial()) == renewer_.on_trial()) return;
   for (std::size_t i = 0; i < task_.services.size(); ++i) {
     if (i == checks_.size())

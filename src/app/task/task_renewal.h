@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "app/task/move_guard.h"
+#include "app/task/port_witness.h"
 #include "app/task/probation_watch.h"
+#include "app/task/sidecar_poll.h"
 #include "app/task/task_drain.h"
 #include "app/task/task_parts.h"
 #include "app/task/trial_check.h"
@@ -24,7 +26,7 @@ class TaskRenewal {
  public:
   /// `on_due` is called periodically during a renewal. It must call step(), and execute the actions that step() puts in
   /// `out`.
-  TaskRenewal(const TaskParts& task, TaskDrain& drain, ProbationWatch::Cluster cluster, std::function<void()> on_due);
+  TaskRenewal(const TaskParts& task, TaskDrain& drain, SidecarPoll::Cluster cluster, std::function<void()> on_due);
 
   [[nodiscard]] task::Renewer& renewer() { return renewer_; }
   void step(task::SupervisorOutbox& out);
@@ -42,6 +44,9 @@ class TaskRenewal {
 
   /// Returns details of why a renewal has just failed, beyond the fault code in `outcome`.
   [[nodiscard]] status::WorkerTrouble trouble_of(const task::RenewalProgress& outcome) const;
+  /// Says why the probation stands still, or returns an empty string.
+  [[nodiscard]] std::string probation_obstacle() const;
+  [[nodiscard]] const PortWitness& witness() const { return witness_; }
   /// Returns true if a renewal would stop the worker first, and some HAProxy cannot let requests wait meanwhile.
   [[nodiscard]] bool lacks_hold() const;
   /// Returns how much of task.warm_up the serving worker of a renewal has yet to run.
@@ -51,6 +56,8 @@ class TaskRenewal {
   [[nodiscard]] task::Supervisor::State shown_state() const;
 
  private:
+  void poll_sidecars();
+  [[nodiscard]] bool needs_sidecars() const;
   [[nodiscard]] task::RenewalWay way() const;
   /// Returns true if a renewal is about to start the new worker on a different port, and must first ask the sidecars
   /// (the shoal processes beside HAProxy) that use etcd whether they support that.
@@ -66,7 +73,10 @@ class TaskRenewal {
   const TaskParts& task_;
   TaskDrain& drain_;
   task::Renewer renewer_;
+  SidecarPoll sidecars_;
   ProbationWatch probation_;
+  PortWitness witness_;
+  bool is_probation_held_ = false;
   bool may_have_company_ = false;  // See ProbationWatch::poll.
   bool keeps_port_ = false;        // True if SIGHUP has asked for a renewal on the same socket.
   Instant serves_since_{};         // The new worker has had all of the task's requests since this time.

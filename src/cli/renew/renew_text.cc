@@ -30,6 +30,12 @@ std::string renewals_json(const std::vector<TaskRenewal>& tasks) {
     json.text("fix", task.report.fix);
     if (task.result == RenewResult::kFailed) {
       json.boolean("old_worker_serves", task.report.old_worker_serves);
+      if (task.report.unconfirmed) {
+        json.key("unconfirmed");
+        json.begin_array();
+        for (const std::string& sidecar : *task.report.unconfirmed) json.text(sidecar);
+        json.end_array();
+      }
       json.text("output_in", task.report.output.where);
       json.key("output");
       json.begin_array();
@@ -67,6 +73,14 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
   tell_worker_output(report.output, lines);
   if (!report.fix.empty()) lines.push_back("fix: " + report.fix);
   if (task.result != RenewResult::kFailed) return;
+  if (report.unconfirmed) {
+    lines.push_back(task.name + ": the task has gone back to the old worker, but not every HAProxy has followed");
+    for (const std::string& sidecar : *report.unconfirmed) {
+      lines.push_back(sidecar + ": it has not confirmed the return, so its HAProxy may still send requests to the " +
+                      "rejected worker; make sure that this sidecar runs");
+    }
+    return;
+  }
   if (report.old_worker_serves) return lines.push_back(task.name + ": the old worker is still serving");
   lines.push_back(task.name + ": the old worker is NOT serving; put a working program in place, and run `shoal renew " +
                   task.name + "`, or start the task again if it has exited");

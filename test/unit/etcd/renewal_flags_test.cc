@@ -91,6 +91,11 @@ TEST_CASE("a roll call needs each sidecar twice, and its answers count for one r
   call.reset();
   survey({{"a", "moves"}, {"older", ""}});
   CHECK(call.readers() == RollCall::Readers::kSomeCannotFollow);
+  call.reset();
+  survey({{"silent", std::nullopt}});
+  CHECK(call.readers() == RollCall::Readers::kAllFollow);
+  survey({{"silent", ""}});
+  CHECK(call.misses_a_sidecar());
 }
 
 TEST_CASE_FIXTURE(Renewal, "a move that needs no confirmation leaves time for a sidecar to restart") {

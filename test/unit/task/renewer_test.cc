@@ -79,6 +79,56 @@ TEST_CASE_FIXTURE(Requested, "a worker with its own port is announced after its 
   CHECK(trace.take() == "signal 15");
 }
 
+TEST_CASE_FIXTURE(WithProbation, "a probation counts only the time in which every HAProxy was seen") {
+  SUBCASE("on a new port") { begin_probation(RenewalWay::kNewPort); }
+  SUBCASE("on the same socket") { begin_probation(RenewalWay::kSameSocket); }
+  facts.sight = {trace.now, false};
+  step_after(20s);
+  facts.sight.is_lost = true;
+  step_after(1min);
+  facts.sight = {};
+  step_after(8s);
+  CHECK(progress().stage == RenewalStage::kProbation);
+  step_after(2s);
+  CHECK(progress().stage > RenewalStage::kStarting);
+  CHECK(progress().stage != RenewalStage::kProbation);
+}
+
+TEST_CASE_FIXTURE(WithProbation, "a sidecar that returns at the end of a probation gets time to see the worker") {
+  begin_probation(RenewalWay::kNewPort);
+  step_after(10s - 1ms);
+  facts.sight.is_lost = true;
+  step_after(1s);
+  facts.sight = {};
+  step_after(ProbationClock::kLeastAfterGap - 1ms);
+  CHECK(trace.supervisor.has_fallback());
+  step_after(1ms);
+  CHECK(progress().stage == RenewalStage::kDone);
+}
+
+TEST_CASE_FIXTURE(WithProbation, "a probation does not wait for a sidecar forever") {
+  begin_probation(RenewalWay::kNewPort);
+  facts.sight.is_lost = true;
+  step_after(ProbationClock::kDelayMost);
+  CHECK_FALSE(progress().is_over());
+  step_after(10s);
+  CHECK(progress().is_over());
+}
+
+TEST_CASE_FIXTURE(WithProbation, "a rejected worker keeps running while some HAProxy may have no other") {
+  begin_probation(RenewalWay::kNewPort);
+  facts.fails_requests = true;
+  step_after(1s);
+  REQUIRE(trace.take() == "announce");
+  facts.is_former_needed = facts.is_former_port_idle = true;
+  step_after(5min);
+  CHECK(trace.take().empty());
+  CHECK(trace.supervisor.next_deadline() > trace.now);
+  facts.is_former_needed = false;
+  step_after({});
+  CHECK(trace.take().ends_with(" of 2"));
+}
+
 TEST_CASE_FIXTURE(Requested, "the old worker serves again if a HAProxy does not move to the new port in time") {
   begin_trial(RenewalWay::kNewPort);
   facts.move = Renewer::Check::kPending;
