@@ -145,10 +145,10 @@ std::vector<std::string> SidecarPoll::awaited() const {
 }
 
 bool SidecarPoll::is_unseen(const std::string& sidecar) const {
+  if (haproxies_.find(sidecar)->is_absent) return true;
   const auto found = sources_.find(sidecar);
   if (found != sources_.end() && responds(found->second)) return false;
-  return (found != sources_.end() && found->second.has_failed) || haproxies_.find(sidecar)->is_absent ||
-         task_.loop.now() - began_at_ >= kSidecarSilentAfter;
+  return (found != sources_.end() && found->second.has_failed) || task_.loop.now() - began_at_ >= kSidecarSilentAfter;
 }
 
 task::Sight SidecarPoll::sight() const {
