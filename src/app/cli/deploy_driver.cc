@@ -17,9 +17,7 @@
 #include "base/backoff.h"
 #include "base/safe_text.h"
 #include "cli/client/member_views.h"
-#include "cli/control_text.h"
 #include "cli/deploy/deployment.h"
-#include "cli/renew/renew_rotation.h"
 #include "cli/renew/renew_text.h"
 #include "cli/share/share_report.h"
 #include "cli/steer/maintenance_verdict.h"
@@ -116,24 +114,19 @@ class DeployDriver {
     if (!shares.ok()) return shares.error();
     members_ = cluster->members;
     cli::DeploySnapshot seen{std::move(cluster.value()), std::move(shares.value()), {}};
-    if (cli::is_without_gossip(members_)) add_local_members(seen.cluster);
+    if (cli::is_without_gossip(members_)) add_local_members(seen.cluster.members);
     if (deployment_.needs_other_rules()) add_other_rules(seen);
     return seen;
   }
 
   /// Adds this host's tasks of the new version by querying their control sockets. etcd lists a task only once it is
   /// ready, so tasks that are starting or failing would otherwise be missed.
-  void add_local_members(cli::ClusterSnapshot& cluster) {
+  void add_local_members(std::vector<admin::Member>& members) {
     local_new_tasks_.clear();
-    const bool is_first_list = cli::has_answering_sidecar(cluster) && !std::exchange(has_seen_list_, true);
-    for (const LocalTask& task : local_tasks(client_, cluster.servers())) {
+    for (const LocalTask& task : local_tasks(client_, {})) {
       const std::vector<admin::Member> own = client_.at(task.socket).members();
       if (!cli::is_without_gossip(own) || !cli::has_all_tags(own[0].tags, {share::tag_text(options_.tag)})) continue;
-      // A task that was ready before this deployment, and that no sidecar lists, belongs to another cluster.
-      if (is_first_list && cli::tag_of(own[0], "state") == "ready") foreign_tasks_.insert(task.socket);
-      if (task.has_server) foreign_tasks_.erase(task.socket);
-      if (foreign_tasks_.contains(task.socket)) continue;
-      cluster.members.push_back(own[0]);
+      members.push_back(own[0]);
       local_new_tasks_.insert(task.socket);
     }
   }
@@ -335,8 +328,6 @@ class DeployDriver {
   cli::DeploySnapshot last_;
   std::vector<admin::Member> members_;     // This is the member list of the shoal that we query.
   std::set<std::string> local_new_tasks_;  // These are the control sockets of the new version's tasks on this host.
-  std::set<std::string> foreign_tasks_;
-  bool has_seen_list_ = false;
   std::string untold_failure_;
   bool is_port_taken_ = false;  // True if the output of the user's command reported that a port is in use.
   bool has_snapshot_ = false;

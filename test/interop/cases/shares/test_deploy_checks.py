@@ -46,21 +46,6 @@ def test_deploy_with_etcd_alone_does_not_take_the_running_tasks_of_a_used_tag_fo
     check_used_tags_are_refused(Service(scene, sidecar, haproxy.http_port, cluster.settings(value="json")), findable)
 
 
-@test(seconds=90)
-def test_deploy_with_etcd_alone_ignores_a_task_of_another_cluster_on_its_host(scene):
-    own_run_directory()
-    cluster, haproxy = etcd.Cluster(scene), scene.haproxy()
-    sidecar = scene.sidecar(haproxy, more=cluster.settings())
-    service = Service(scene, sidecar, haproxy.http_port, cluster.settings(value="json"))
-    stranger = findable(service.task("stranger", "v2", more={"etcd": {"prefix": "/staging/"}})).start(wait=False)
-    wait_until(lambda: cluster.get("/staging/"), 30, "the other cluster's key")
-    service.task("old", "v1").start()
-    run(sidecar, "wait --serving 1 --timeout 40s")
-    service.deploy("version=v2 --timeout 20s", background(service.task("new", "v2")))
-    service.check_serves("new")
-    check(stranger.running(), "the other cluster's task was stopped")
-
-
 @test(seconds=60)
 def test_deploy_refuses_a_command_for_a_version_that_was_started_by_hand_and_serves(scene):
     service, _ = with_old_task(scene, "v1")
