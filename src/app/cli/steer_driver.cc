@@ -202,8 +202,9 @@ std::string why_not_to_stop(const cli::SteerOptions& command, const cli::Cluster
     for (const std::string& task : cli::tasks_on_standby(backend, all, table, shares)) {
       if (!std::binary_search(tasks.begin(), tasks.end(), task)) continue;
       const std::string& sidecar = cluster.absent_sidecars.front();
-      return plain_text(task + " has a share of 0%, but may still get the requests of the sidecar " + sidecar + ": ") +
-             admin::absence_text(sidecar) + ". To stop the tasks anyway, name them";
+      std::string text = task;
+      text.append(" has a share of 0%, but may still get the requests of the sidecar ").append(sidecar).append(": ");
+      return plain_text(text).append(admin::absence_text(sidecar)).append(". To stop the tasks anyway, name them");
     }
   }
   return {};

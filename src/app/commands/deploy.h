@@ -58,7 +58,9 @@ inline std::string read_count(const std::string& value, Options& options) {
 }
 
 inline std::string read_probation(const std::string& value, Options& options) {
-  return cli::read_time(value, 1h, options.probation.emplace()) ? "" : ": write a time of up to 1h, such as 30s";
+  Duration& time = options.probation.emplace();
+  return value == "0" || value == "0s" || cli::read_time(value, 1h, time) ? ""
+                                                                          : ": write a time of up to 1h, such as 30s";
 }
 
 /// Parses a flag that this command inherits from `shoal rollout`, using that command's parser.

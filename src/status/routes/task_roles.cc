@@ -1,6 +1,7 @@
 #include "status/routes/task_roles.h"
 
 #include "base/words.h"
+#include "sidecar/tasks/shared_failure.h"
 
 namespace shoal::status {
 namespace {
@@ -24,9 +25,17 @@ bool serves_in_good_health(const sidecar::Server& server) {
   return server.decision().rank == sidecar::Rank::kHealthy && server.decision().weight > 0 && server.was_in_rotation();
 }
 
+/// Returns true if the server gets requests, or is about to, as when its task has just changed its port.
+bool is_up_or_coming(const sidecar::Server& server) {
+  const sidecar::Decision& decision = server.decision();
+  const bool answers = decision.rank <= sidecar::Rank::kUseless || decision.rank == sidecar::Rank::kUnavailable;
+  return answers && sidecar::wants_rotation(decision.goal) && !server.has_failed_check();
+}
+
 }  // namespace
 
 void TaskRoles::survey() {
+  occupied_.clear();
   served_.clear();
   for (std::uint32_t id = 0; id < core_.registry().size(); ++id) {
     const sidecar::TaskRecord& record = core_.registry()[id];
@@ -35,6 +44,8 @@ void TaskRoles::survey() {
     const sidecar::BackendRule* const rule = core_.shares().find(backend);
     if (rule == nullptr || rule->rule.wanted(record.group.side) == 0 || served_.contains(backend)) continue;
     if (has_server_that(core_, record, &serves_in_good_health)) served_.emplace(backend);
+    const bool is_ready = sidecar::worker_state_of(core_.registry(), record) == sidecar::WorkerState::kReady;
+    if (is_ready && has_server_that(core_, record, &is_up_or_coming)) occupied_.emplace(backend);
   }
 }
 
@@ -46,7 +57,10 @@ route::Role TaskRoles::role_of(const sidecar::TaskRecord& record, const sidecar:
   if (has_server_that(core_, record, &is_meant_to_serve)) {
     if (rule.is_new_version(record)) return route::Role::kSuccessor;
     // A protection applies to the whole route. It must not turn away the clients of a chosen task that still works.
-    if (!served_.contains(rule.backend.view())) return route::Role::kStandIn;
+    // The protection of a rolled-back version may be its very fault, so mere errors of the chosen task do not call it
+    // in.
+    const bool yields = rule.is_rolled_back(side) && occupied_.contains(rule.backend.view());
+    if (!served_.contains(rule.backend.view()) && !yields) return route::Role::kStandIn;
   }
   return rule.is_rolled_back(side) ? route::Role::kRolledBack : route::Role::kStandby;
 }

@@ -37,6 +37,8 @@ class TaskRoles {
   const sidecar::Core& core_;
   RevisionOf of_cleared_rule_;
   std::set<std::string, std::less<>> served_;
+  // In these backends, a chosen task is ready and meant to serve, although it may be failing its requests.
+  std::set<std::string, std::less<>> occupied_;
 };
 
 }  // namespace shoal::status

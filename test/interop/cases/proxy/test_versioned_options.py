@@ -291,6 +291,25 @@ def test_a_version_that_stands_in_tightens_and_never_loosens(scene):
     check_no_leak(protected)
 
 
+@test(seconds=90)
+def test_a_failed_renewal_does_not_bring_back_a_rolled_back_allow(scene):
+    scene.has_probation = True
+    site = Site(scene)
+    program = pathlib.Path(scene.path("program"))
+    program.write_text("", "ascii")
+    # Each worker keeps a copy of the mode with which it has started.
+    script = f"cp {program} {program}.$$; exec {PYTHON} {PROGRAMS}/release_worker.py v1 {program}.$$"
+    site.start("v1", worker={"command": ["/bin/sh", "-c", script], "socket": "auto"})
+    site.deploy("version=v2 --keep-old --probation 1s", site.task("v2", WRONG_ALLOW))
+    site.deploy("--rollback")
+    site.expect({APP: "v1"})
+    visitors = Visitors(site)
+    program.write_text("status=500", "ascii")
+    for _ in range(3):
+        run(site.proxy, "renew v1", 1)
+    visitors.finish("v1")
+
+
 @test(seconds=150)
 def test_a_share_that_ends_by_itself_keeps_its_protection_until_a_command(scene):
     site = Site(scene)
