@@ -11,6 +11,7 @@ void ProbationClock::start(Instant now, Duration length) {
 }
 
 void ProbationClock::follow(Instant now, const Sight& sight) {
+  answer_wait_ = sight.answer_wait;
   if (sight.is_lost) {
     counted_until_ = now;
     left_ = std::max(left_, std::min(length_, kLeastAfterGap));

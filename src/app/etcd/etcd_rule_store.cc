@@ -135,8 +135,8 @@ void EtcdRuleStore::list_haproxies(std::string dismissed, HaproxyStore::Done don
   const auto fail = [&done](std::string_view why) { done({{}, kNotAskedThroughEtcd + std::string(why)}, false); };
   if (lookups_.size() == kRoundsMax) return fail("too many commands at once; try again");
   if (config_.gossip.enabled && !link_.is_up() && !link_.trouble().empty()) return fail(link_.trouble());
-  lookups_.push_back({std::make_unique<etcd::HaproxyLookup>(keys_, std::move(dismissed), link_.calls(), loop_.now()),
-                      std::move(done)});
+  Lookup& added = lookups_.emplace_back(Lookup{nullptr, std::move(done)});
+  added.lookup = std::make_unique<etcd::HaproxyLookup>(keys_, std::move(dismissed), link_.calls(), loop_.now());
   timer_.at(loop_.now());
 }
 

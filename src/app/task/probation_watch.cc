@@ -41,6 +41,12 @@ bool ProbationWatch::awaits_baseline() const {
   return ticket_ != 0 && sidecars_.sight().until < began_at_ && task_.loop.now() - began_at_ < kBaselineWait;
 }
 
+task::Sight ProbationWatch::sight() const {
+  task::Sight out = sidecars_.sight();
+  if (judge_.awaits_answer()) out.answer_wait = cli::ChangeJudge::kAnswerWait;
+  return out;
+}
+
 void ProbationWatch::read_lists() {
   cli::ClusterSnapshot snapshot = own_snapshot(gossip_.name(), sidecars_.lists(began_at_));
   if (has_baseline_) {

@@ -29,6 +29,8 @@ class ProbationWatch {
   [[nodiscard]] bool awaits_baseline() const;
   /// Returns what is wrong with the new worker, if anything.
   [[nodiscard]] const std::optional<cli::Casualty>& casualty() const { return judge_.casualty(); }
+  /// Returns what the task has seen of the HAProxies and of the new worker's answers.
+  [[nodiscard]] task::Sight sight() const;
 
  private:
   void read_lists();

@@ -168,8 +168,9 @@ std::string SidecarPoll::obstacle() const {
   for (const std::string& name : awaited()) {
     if (!is_unseen(name)) continue;
     const std::string shown = plain_text(name);
-    return "the sidecar " + shown + " does not answer; start it, or run `shoal force-leave " + shown +
-           "` if its HAProxy is gone for good";
+    std::string text = "the sidecar ";
+    text.append(shown).append(" does not answer; start it, or run `shoal force-leave ").append(shown);
+    return text.append("` if its HAProxy is gone for good");
   }
   return {};
 }

@@ -59,7 +59,7 @@ void TaskRenewal::step(task::SupervisorOutbox& out) {
                  .holds_requests = task_.announcements.holds_requests(),
                  .fails_requests = probation_.casualty().has_value(),
                  .is_former_needed = witness_.needs_rejected_worker(),
-                 .sight = sidecars_.sight()},
+                 .sight = probation_.sight()},
                 out);
 }
 

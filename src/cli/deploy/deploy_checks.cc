@@ -76,7 +76,10 @@ std::string why_no_steps(const DeployOptions& options, const admin::ShareAnswer&
 std::string marked_memory(const admin::ShareAnswer& answer, const DeployOptions& options, DeployMark mark) {
   share::RuleMemory memory = memory_of(answer);
   const share::DeploymentRecord record(memory.deployment);
-  if (mark == DeployMark::kStarting) memory.deployment = record.next(options.tag, options.command).packed();
+  // A run without a command may be finishing a deployment that had one, and then keeps that deployment's record.
+  if (mark == DeployMark::kStarting && !(options.command.empty() && record.is_of(options.tag))) {
+    memory.deployment = record.next(options.tag, options.command).packed();
+  }
   if (mark == DeployMark::kRejected) {
     memory.rolled_back |= bit_at_zero(answer, options);
     if (record.is_starting(options.tag)) memory.deployment = record.ended().packed();

@@ -25,7 +25,7 @@ namespace shoal::cli {
 /// A deployment leaves these marks in the memory of the backend's rule.
 enum class DeployMark : std::uint8_t {
   kNone,
-  kStarting,  // The deployment is about to start its tasks with its command.
+  kStarting,  // The deployment is about to start its tasks, or to wait for them.
   kRejected,  // The deployment has failed, so its version counts as rolled back.
 };
 /// Returns the memory of the rule in `answer` with the mark added, in the form of share::to_text().

@@ -183,8 +183,8 @@ DeployStep Deployment::start_tasks() {
   if (!starts && !options_.command.empty()) {
     tell("note", tag() + " has " + tasks_text(running) +
                      " already, so the command is not run; a changed program needs a new value, or `shoal renew`");
-    step.mark = DeployMark::kStarting;
   }
+  step.mark = DeployMark::kStarting;
   tell("wait", "waiting for " + tasks_text(count_) + " with " + tag() +
                    (options_.count == 0 && count_ > 1 ? ", as many as the old version has; --count changes that" : ""));
   return step;
@@ -302,7 +302,9 @@ void Deployment::begin_probation() {
 }
 
 DeployStep Deployment::after_switch() {
-  if (step_error_.code != 0) return leave_unfinished(step_error_.message, step_error_.code);
+  // If the switch has taken effect although its confirmation was lost, the new version must not stay unwatched.
+  const bool is_unconfirmed = phase_ == Phase::kSwitching && step_error_.code < 128 && has_amount(share::kWhole);
+  if (step_error_.code != 0 && !is_unconfirmed) return leave_unfinished(step_error_.message, step_error_.code);
   enter(Phase::kConfirming);
   if (options_.probation > kServingTime && count_where(tasks_, is_healthy_old_task) > 0) {
     tell("wait", "watching the new tasks for " + config::duration_text(*options_.probation) + " (--probation)");
@@ -320,20 +322,24 @@ DeployStep Deployment::after_rollout() {
 DeployStep Deployment::confirm() {
   if (!has_amount(share::kWhole)) return give_way();
   if (const std::string why = find_casualty(); !why.empty()) return switch_back(why);
-  const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
+  // The old tasks may restart during the probation, which must not end it.
+  const bool has_old = !way_back_.empty() || count_where(tasks_, is_healthy_old_task) > 0;
   const Duration probation = has_old ? std::max(options_.probation.value_or(Duration{}), kServingTime) : Duration{};
   const std::vector<PendingSidecar> pending =
       pending_sidecars(snapshot_.shares, options_.backend, snapshot_.shares.version);
   std::string missing = why_not_ready();
   if (missing.empty() && count_where(tasks_, is_serving_new_task) < count_) missing = "the new tasks get no requests";
-  if (has_held(missing.empty(), probation) && pending.empty()) return stop_old();
+  const bool may_hang = has_old && judge_.awaits_answer() && now_ - entered_at_ < probation + ChangeJudge::kAnswerWait;
+  if (has_held(missing.empty(), probation) && pending.empty() && !may_hang) return stop_old();
   if (now_ - entered_at_ < std::max(probation, kServingTime) + kServingTimeout) return {};
   if (!pending.empty()) return leave_unfinished("a sidecar has not switched (" + to_text(pending[0]) + ")");
   return missing.empty() ? DeployStep() : switch_back(missing);
 }
 
 DeployStep Deployment::switch_back(const std::string& why) {
-  if (count_where(tasks_, is_healthy_old_task) == 0) return leave_unfinished(why);
+  // Without a healthy old task, the new tasks must keep running, because they serve until an old one is back.
+  keeps_healthy_ = count_where(tasks_, is_healthy_old_task) == 0;
+  if (keeps_healthy_ && way_back_.empty()) return leave_unfinished(why);
   // If this run did not make the switch, the new version may have been serving for days. A few seconds of observation
   // do not justify an automatic rollback.
   if (way_back_.empty()) {

@@ -14,6 +14,9 @@ constexpr double kLatestOldRequests = 20;
 // is still noticed soon. A much smaller number would take a moment's trouble on a busy site for a broken version.
 constexpr double kLatestNewRequests = 1000;
 
+// Fewer unanswered requests than this do not prolong a probation.
+constexpr std::uint64_t kAskedRequestsLeast = 5;
+
 bool is_hung_server(const admin::Server& server) { return server.traffic && server.traffic->unanswered > 0U; }
 
 bool is_ejected_for_errors(const admin::Server& server) {
@@ -45,6 +48,11 @@ void ChangeJudge::watch(const std::string& task, double part) { watched_[task].p
 void ChangeJudge::begin_again() {
   for (auto& [name, watched] : watched_) watched = {watched.part, watched.was_healthy, kNever, {}};
   casualty_.reset();
+}
+
+bool ChangeJudge::awaits_answer() const {
+  const auto is_mute = [](const auto& entry) { return entry.second.is_asked && !entry.second.has_answered; };
+  return std::any_of(watched_.begin(), watched_.end(), is_mute);
 }
 
 void ChangeJudge::forget(const std::string& task) {
@@ -89,6 +97,8 @@ void ChangeJudge::count_requests(Instant now, const TaskTable& table) {
     for (const auto& [sidecar, server] : row.servers) {
       const RequestTally fresh = meter_.take(now, sidecar->name, *server);
       if (watched != watched_.end()) {
+        watched->second.is_asked |= server->requests.value_or(0) >= kAskedRequestsLeast;
+        watched->second.has_answered |= server->traffic && server->traffic->response_ms.has_value();
         (watched->second.requests[server->pool] += fresh).limit(kLatestNewRequests);
         continue;
       }

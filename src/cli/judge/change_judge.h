@@ -39,6 +39,9 @@ class ChangeJudge {
   /// A task may be unhealthy for this long, which lets HAProxy's health checks catch up with a new worker.
   static constexpr Duration kUnhealthyTime = 5s;
 
+  /// A probation lasts up to this much longer while awaits_answer() is true.
+  static constexpr Duration kAnswerWait = 15s;
+
   void on_snapshot(Instant now, const ClusterSnapshot& snapshot);
   /// Judges the task from the latest snapshot on, or from the first snapshot that has it. Whatever happened to the task
   /// up to that snapshot does not count.
@@ -51,6 +54,9 @@ class ChangeJudge {
 
   /// Returns the first casualty. Later snapshots do not change it.
   [[nodiscard]] const std::optional<Casualty>& casualty() const { return casualty_; }
+  /// Returns true if a watched task has got requests, and has not been seen to answer any. It may have only long polls.
+  /// But it may also hang, which a sidecar takes some seconds to tell, and longer if HAProxy reloads meanwhile.
+  [[nodiscard]] bool awaits_answer() const;
 
  private:
   /// This is what one snapshot shows of a task.
@@ -66,6 +72,8 @@ class ChangeJudge {
     bool was_healthy = false;  // A task that HAProxy did not use before the change either has not turned unhealthy.
     Instant unhealthy_since = kNever;
     std::map<std::string, RequestTally> requests;  // The keys are backends.
+    bool is_asked = false;
+    bool has_answered = false;
   };
   struct OldVersion {
     RequestTally window;  // This sums the servers' reports, which cover 10 to 20 s.

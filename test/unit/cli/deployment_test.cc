@@ -79,6 +79,7 @@ struct Site {
     if (step.kind == Kind::kSetShares) {
       REQUIRE(change_rule(rule, step.shares).empty());
       steps.push_back(to_text(rule));
+      if (has_switched() && switch_status != 0) deployment.on_step_failed({switch_status, "no answer"});
     } else if (step.kind == Kind::kClearShare) {
       rule.shares.erase(rule.position_of(step.shares.shares[0]));
       steps.push_back(to_text(rule));
@@ -127,6 +128,7 @@ struct Site {
   std::vector<Task> started = {{"new", "2"}};
   int command_status = 0;  // A negative status means that the start command never exits.
   int rollout_status = 0;
+  int switch_status = 0;
   const char* rule_after_rollout = "v=2 100%";
   std::function<void(DeploySnapshot&)> meanwhile;
   share::Rule rule;
@@ -332,6 +334,48 @@ TEST_CASE_FIXTURE(Site, "a version that is ejected from its other backend fails 
   CHECK(deploy() == "failed");
   CHECK(has_said("in the backend api"));
   CHECK(steps == Lines{"v=1 100% v=2 0%", "start", "stop new", "v=2 0%"});
+}
+
+TEST_CASE_FIXTURE(Site, "a version is watched and taken back although the answer to its switch was lost") {
+  switch_status = 75;
+  meanwhile = [this](DeploySnapshot&) {
+    if (has_switched()) task("new").failure = kExit3;
+  };
+  CHECK(deploy() == "failed");
+  CHECK(to_text(rule) == "v=2 0% move-clients");
+}
+
+TEST_CASE_FIXTURE(Site, "a deployment without a command leaves a record too") {
+  options.command.clear();
+  tasks.push_back({"new", "2"});
+  CHECK(deploy() == "done");
+  CHECK(memory.deployment != 0);
+}
+
+TEST_CASE_FIXTURE(Site, "a restart of the only old task neither ends the probation nor prevents the switch back") {
+  options.probation = 10s;
+  meanwhile = [this](DeploySnapshot&) {
+    if (has_switched()) task("old").is_ready = false;
+    if (elapsed == 8s) task("new").failure = kExit3;
+  };
+  CHECK(deploy() == "failed");
+  CHECK(to_text(rule) == "v=2 0% move-clients");
+  CHECK(task("new").is_alive);
+}
+
+TEST_CASE_FIXTURE(Site, "the probation lasts longer while a new task has answered none of its requests") {
+  options.probation = 10s;
+  bool hangs = false;
+  SUBCASE("it has long polls") {}
+  SUBCASE("a sidecar finds out late that it hangs") { hangs = true; }
+  meanwhile = [&](DeploySnapshot& seen) {
+    if (!has_switched()) return;
+    admin::Server& server = seen.cluster.sidecars[0].servers.back();
+    server.requests = 50;
+    if (hangs && elapsed >= 20s) server.traffic.emplace().unanswered = 50;
+  };
+  CHECK(deploy() == (hangs ? "failed" : "done"));
+  CHECK(task("old").is_alive == hangs);
 }
 
 TEST_CASE_FIXTURE(Site, "a failed first version leaves no rule") {
