@@ -10,6 +10,8 @@ namespace shoal::cli {
 namespace {
 
 constexpr Duration kDeployProgressEvery = 15s;
+// A restarted sidecar gets this long to fetch the backend's rule from the tasks. After that, the rule counts as lost.
+constexpr Duration kRuleCatchUpTime = 10s;
 
 bool is_viable_task(const DeployTask& task) { return task.is_viable(); }
 bool is_serving_new_task(const DeployTask& task) { return task.is_new() && task.gets_requests; }
@@ -43,8 +45,18 @@ void Deployment::on_snapshot(DeploySnapshot snapshot) {
   rule_ = rule_in_force(snapshot_.shares, options_.backend);
 }
 
+/// Returns true if the snapshot has an older revision of the rule than an earlier snapshot had. That happens while a
+/// restarted sidecar is still fetching the rule, and must not be taken for the work of another command.
+bool Deployment::is_snapshot_behind() {
+  behind_since_ = snapshot_.shares.version < newest_revision_ ? earlier(behind_since_, now_) : kNever;
+  if (behind_since_ != kNever && now_ - behind_since_ < kRuleCatchUpTime) return true;
+  newest_revision_ = snapshot_.shares.version;
+  return false;
+}
+
 DeployStep Deployment::next(Instant now) {
   now_ = now;
+  if (is_snapshot_behind()) return {};
   for (const DeployTask& task : tasks_) {
     if (task.is_new() && (task.is_healthy || !is_on_probation_)) judge_.watch(task.name);
   }

@@ -161,6 +161,7 @@ class Deployment {
   [[nodiscard]] std::string why_not_ready() const;
   [[nodiscard]] std::uint32_t count_replaced_tasks() const;
   [[nodiscard]] bool is_overtaken() const;
+  [[nodiscard]] bool is_snapshot_behind();
   [[nodiscard]] bool has_amount(std::uint16_t amount) const;
   [[nodiscard]] std::string tag() const { return share::tag_text(options_.tag); }
 
@@ -185,6 +186,8 @@ class Deployment {
   Instant entered_at_{};
   Instant holds_since_ = kNever;
   Instant told_at_{};
+  std::uint64_t newest_revision_ = 0;
+  Instant behind_since_ = kNever;
   SidecarWait sidecar_wait_;
   std::optional<StartWatch> watch_;
   ChangeJudge judge_;

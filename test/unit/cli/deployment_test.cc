@@ -378,6 +378,18 @@ TEST_CASE_FIXTURE(Site, "the probation lasts longer while a new task has answere
   CHECK(task("old").is_alive == hangs);
 }
 
+TEST_CASE_FIXTURE(Site, "a restarted sidecar that lacks the rule for a moment does not end the probation") {
+  options.probation = 10s;
+  meanwhile = [this](DeploySnapshot& seen) {
+    if (elapsed == 8s) task("new").failure = kExit3;
+    if (elapsed < 5s || elapsed > 6s) return;
+    seen.shares.rule.clear();
+    seen.shares.version = 0;
+  };
+  CHECK(deploy() == "failed");
+  CHECK(to_text(rule) == "v=2 0% move-clients");
+}
+
 TEST_CASE_FIXTURE(Site, "a failed first version leaves no rule") {
   tasks.clear();
   started = {{"new", "2", false, false, kExit3}};
