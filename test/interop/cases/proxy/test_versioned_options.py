@@ -178,7 +178,7 @@ def test_a_deployment_that_switches_back_restores_the_protection_and_removes_its
     intruders = Visitors(site)
     staff = Visitors(site, ALICE)
     site.deploy("version=v2", site.task("v2", "redirect_from=www.app.test", routes=(APP, "new.test"), worker=failing),
-                1, ["the protection is loosened", "the protection is tightened", "removed the new route new.test"])
+                1, ["the protection is tightened", "had no protection", "removed the new route new.test"])
     site.expect({APP: 401, "new.test": 404, "www.app.test": 404})
     staff.finish("v1", "v2")
     intruders.finish(401, "v2")
