@@ -44,7 +44,8 @@ std::vector<std::string> remove_added_routes(Client& client, const cli::RouteWat
     }));
   }
   if (left.empty()) return notes;
-  const std::string why = watch.has_served() ? "they may have served" : "tasks still claim them";
+  const std::string why =
+      watch.has_served() ? "they may have served" : "tasks still claim them or the proxy has just started";
   notes.push_back("new routes stay, because " + why + ": " + cli::first_few_text(left) +
                   "; `shoal routes --remove` removes a route");
   return notes;
