@@ -25,11 +25,13 @@ bool serves_in_good_health(const sidecar::Server& server) {
   return server.decision().rank == sidecar::Rank::kHealthy && server.decision().weight > 0 && server.was_in_rotation();
 }
 
-/// Returns true if the server gets requests, or is about to, as when its task has just changed its port.
-bool is_up_or_coming(const sidecar::Server& server) {
+/// Returns true if the server is known to be unable to take requests. A server that is merely not in rotation yet, as
+/// when its task has just changed its port, does not count.
+bool is_down_or_marked(const sidecar::Server& server) {
+  using sidecar::Rank;
   const sidecar::Decision& decision = server.decision();
-  const bool answers = decision.rank <= sidecar::Rank::kUseless || decision.rank == sidecar::Rank::kUnavailable;
-  return answers && sidecar::wants_rotation(decision.goal) && !server.has_failed_check();
+  return decision.rank == Rank::kSilent || decision.rank == Rank::kSuspectDown || decision.rank == Rank::kMissing ||
+         decision.mark != sidecar::Mark::kNone || server.has_failed_check();
 }
 
 }  // namespace
@@ -45,7 +47,7 @@ void TaskRoles::survey() {
     if (rule == nullptr || rule->rule.wanted(record.group.side) == 0 || served_.contains(backend)) continue;
     if (has_server_that(core_, record, &serves_in_good_health)) served_.emplace(backend);
     const bool is_ready = sidecar::worker_state_of(core_.registry(), record) == sidecar::WorkerState::kReady;
-    if (is_ready && has_server_that(core_, record, &is_up_or_coming)) occupied_.emplace(backend);
+    if (is_ready && !has_server_that(core_, record, &is_down_or_marked)) occupied_.emplace(backend);
   }
 }
 

@@ -120,7 +120,7 @@ class ShareReport {
     const sidecar::Registry& registry = core_.registry();
     const bool has_known_server = std::any_of(weights_.begin(), weights_.end(), [](auto sum) { return sum > 0; });
     bool excludes_a_side = !rule_.empty() && rule_.wanted(share::kOthers) == 0;
-    for (share::Side side = 0; side < rule_.shares.size(); ++side) excludes_a_side |= rule_.wanted(side) == 0;
+    for (const share::Share& each : rule_.shares) excludes_a_side |= rule_.wanted(rule_.position_of(each)) == 0;
     for (const sidecar::HaproxyInstance* const proxy : proxies_) {
       const sidecar::ServerTable& table = proxy->table();
       table.each_of_backend(table.backend_number(backend_), [&](std::uint32_t row) {

@@ -276,6 +276,7 @@ def test_a_version_that_stands_in_tightens_and_never_loosens(scene):
     site.proxy.start()
     wait_until(lambda: site.who(ALICE) == "v2", 40, "the open version to stand in again")
     site.expect({APP: 401})
+    wait_until(lambda: site.proxy.server_row(plain)["told_by"] == "gossip", 40, "the proxy to hear from the task")
 
     site.share("version=v2 100%", ["the protection is loosened"])
     site.expect({APP: "v2"})
