@@ -3,16 +3,13 @@
 #include <algorithm>
 
 #include "base/safe_text.h"
+#include "cli/deploy/rollback_plan.h"
 #include "cli/share/share_answer.h"
 #include "share/deployment_record.h"
 #include "share/rule_memory.h"
 
 namespace shoal::cli {
 namespace {
-
-share::RuleMemory memory_of(const admin::ShareAnswer& answer) {
-  return share::parse_memory(answer.memory.value_or("")).value_or(share::RuleMemory());
-}
 
 /// Returns the new version's bit for RuleMemory::rolled_back if the rule gives that version 0%, and otherwise 0.
 std::uint8_t bit_at_zero(const admin::ShareAnswer& answer, const DeployOptions& options) {

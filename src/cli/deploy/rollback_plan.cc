@@ -37,11 +37,14 @@ std::set<std::string> previous_versions(const DeploySnapshot& snapshot, const st
 
 }  // namespace
 
+share::RuleMemory memory_of(const admin::ShareAnswer& answer) {
+  return share::parse_memory(answer.memory.value_or("")).value_or(share::RuleMemory());
+}
+
 Result<share::Rule> plan_rollback(const DeploySnapshot& snapshot, const std::string& backend) {
   const share::Rule rule = rule_in_force(snapshot.shares, backend);
   if (rule.empty()) return Error{1, "the backend " + backend + " has no rule, so no previous version is known"};
-  const share::RuleMemory memory =
-      share::parse_memory(snapshot.shares.memory.value_or("")).value_or(share::RuleMemory());
+  const share::RuleMemory memory = memory_of(snapshot.shares);
   const std::string deploy = "`shoal deploy " + backend + " " + std::string(rule.version_tag()) + "=VALUE";
   const auto rolled_back_already = [&deploy](const share::Share& version) {
     return Error{1, share::tag_text(version) + " is rolled back already; " + deploy + "` switches to another version"};

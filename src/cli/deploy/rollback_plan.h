@@ -6,8 +6,12 @@
 #include "base/result.h"
 #include "cli/deploy/deploy_tasks.h"
 #include "share/rule.h"
+#include "share/rule_memory.h"
 
 namespace shoal::cli {
+
+/// Returns what the sidecars remember about the backend's versions. The result is empty if they have sent nothing.
+[[nodiscard]] share::RuleMemory memory_of(const admin::ShareAnswer& answer);
 
 /// Returns the shares to change. The last entry gives 0% to the version being rolled back. That version is the canary
 /// (a version with more than 0% and less than 100%) if there is one, and otherwise the version with 100%. A rollback
