@@ -82,7 +82,8 @@ SteerResult steer_one(const cli::SteerOptions& command, Client& client, const st
   return {std::string(admin::kTaskIsStopping), true};
 }
 
-/// Works like steer_one(), but uses the task's own socket if `direct` has the task.
+/// Sends the command to one task. A task on this host that uses etcd without gossip is reached through its own control
+/// socket, and any other task through the member that `client` talks to.
 SteerResult steer_by_best_way(const cli::SteerOptions& command, Client& client, const EtcdTasks& direct,
                               const std::string& task, bool& is_lost) {
   const std::string socket = direct.socket_of(task);

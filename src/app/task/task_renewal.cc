@@ -157,7 +157,8 @@ void TaskRenewal::on_sighup(task::SupervisorOutbox& out) {
 bool TaskRenewal::on_unhealthy(task::SupervisorOutbox& out) {
   health_fault_ = task_.services.worker_fault();
   if (!renewer_.on_unhealthy(task_.loop.now(), out)) return false;
-  // The checks start afresh. On a shared socket, their failures would otherwise count against the old worker.
+  // Reset the health checks. If both workers share a socket, the checks that the new worker has failed would otherwise
+  // count against the old worker.
   task_.services.follow(0, 0);
   return true;
 }
