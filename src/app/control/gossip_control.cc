@@ -96,7 +96,7 @@ void GossipControl::limit_to_own_token() {
 
 void GossipControl::serve_commands_with_tokens() {
   report_responder_.hide_options_of_tasks();
-  token_api_ = std::make_unique<TokenApi>(loop_, config_, log_, gossip_, api_);
+  token_api_ = std::make_unique<TokenApi>(loop_, config_, log_, gossip_, haproxies_, api_);
   const auto backends_of_route = [this](std::string_view route) {
     std::vector<std::string> out;
     const std::string question = std::string(admin::kAskRoute).append(route);

@@ -34,10 +34,14 @@ std::optional<trust::Grant> grant_in(const admin::Revocation& request, const tru
 }  // namespace
 
 TokenApi::TokenApi(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip,
-                   admin::ApiDispatcher& api)
-    : loop_(loop), config_(config), log_(log), gossip_(gossip), trust_(*gossip.trust()), timer_(loop, [this] {
-        poll();
-      }) {
+                   HaproxyDirectory& haproxies, admin::ApiDispatcher& api)
+    : loop_(loop),
+      config_(config),
+      log_(log),
+      gossip_(gossip),
+      haproxies_(haproxies),
+      trust_(*gossip.trust()),
+      timer_(loop, [this] { poll(); }) {
   using admin::ApiReply;
   using admin::ApiRequest;
   api.handle("/v1/tokens", [this](const ApiRequest&, ApiReply reply) { reply.json(to_json(trust_.report().list())); });
@@ -92,13 +96,16 @@ void TokenApi::revoke(const admin::Revocation& request, admin::ApiReply reply) {
   if (!grant) {
     return reply.fail(404, "the proxy knows no token with this id; see `shoal token list`, or give the token itself");
   }
-  if (waiting_.size() == kRevocationsWaitingMax) return reply.fail(503, "too many pending commands; try again");
+  if (waiting_.size() >= kRevocationsWaitingMax) return reply.fail(503, "too many pending commands; try again");
   bool has_room = false;
   trust_.change_ledger([&](trust::Ledger& ledger) { has_room = ledger.put(*grant, unix_seconds_now()); });
   if (!has_room) return reply.fail(409, "the proxy has no room for another token; add its id to trust.revoked");
   log_.info("a token is revoked", {{"token", trust::id_text(grant->id)}});
-  waiting_.push_back({*grant, trust_.ledger().find(grant->id)->change, loop_.now() + kRevocationWaitMax, reply});
-  poll();
+  const Waiting waiting{*grant, trust_.ledger().find(grant->id)->change, loop_.now() + kRevocationWaitMax, reply};
+  haproxies_.list([this, waiting](const admin::Haproxies& haproxies) {
+    waiting_.emplace_back(waiting).haproxies = haproxies;
+    poll();
+  });
 }
 
 bool TokenApi::finish(const Waiting& waiting) const {
@@ -111,6 +118,13 @@ bool TokenApi::finish(const Waiting& waiting) const {
     const bool has_it = peer.told_change.value_or(0) >= waiting.change;
     (has_it ? result.confirmed_by : result.missed_by).push_back(peer.name);
     awaits_proxy = awaits_proxy || (!has_it && peer.status != serf::Status::kFailed);
+  }
+  // A proxy that has left may have a HAProxy that still serves the token's tasks.
+  for (const admin::ListedHaproxy& haproxy : waiting.haproxies.listed) {
+    const auto has_it = [&haproxy](const std::vector<std::string>& names) {
+      return std::find(names.begin(), names.end(), haproxy.sidecar) != names.end();
+    };
+    if (!has_it(result.confirmed_by) && !has_it(result.missed_by)) result.missed_by.push_back(haproxy.sidecar);
   }
   const LedgerFile& file = trust_.file();
   if (!file.is_saved()) result.save_error = file.error().empty() ? "the disk is slow" : file.error();

@@ -6,6 +6,7 @@
 
 #include "admin/api_dispatcher.h"
 #include "admin/tokens.h"
+#include "app/control/haproxy_directory.h"
 #include "app/gossip/gossip_driver.h"
 
 namespace shoal::app {
@@ -14,7 +15,7 @@ class TokenApi {
  public:
   /// All arguments must outlive this object. REQUIRES: gossip.trust() is not null.
   TokenApi(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip,
-           admin::ApiDispatcher& api);
+           HaproxyDirectory& haproxies, admin::ApiDispatcher& api);
 
  private:
   /// A revocation is answered when it is on disk and the other proxies have it.
@@ -23,6 +24,7 @@ class TokenApi {
     std::uint64_t change = 0;
     Instant until;
     admin::ApiReply reply;
+    admin::Haproxies haproxies{};
   };
 
   [[nodiscard]] trust::Way way() const;
@@ -36,6 +38,7 @@ class TokenApi {
   const config::Config& config_;
   Log& log_;
   GossipDriver& gossip_;
+  HaproxyDirectory& haproxies_;
   TrustDriver& trust_;
   std::vector<Waiting> waiting_;
   reactor::Timer timer_;

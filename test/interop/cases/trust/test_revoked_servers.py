@@ -4,8 +4,9 @@ import pathlib
 import signal
 
 from rig import check, test, wait_until
+from rig.cli.commands import run
 from rig.proxy.client import RoutedLoad
-from rig.trust.cluster import APP, PROMPTLY, SHOP, TokenProxy, serving, stop_promptly, wait_told
+from rig.trust.cluster import APP, PROMPTLY, SHOP, TokenProxy, serving, stop_promptly, two_proxies, wait_told
 
 HOUR_MS = 3_600_000
 
@@ -81,3 +82,16 @@ def test_tasks_with_valid_tokens_lose_no_request_when_the_proxy_adopts_haproxy_w
     wait_until(lambda: proxy.haproxy_pid() != worker, 30, "the reload of the adopted HAProxy")
     load.finish()
     stop_promptly(cluster.web, cluster.shop)
+
+
+@test(seconds=90)
+def test_a_revocation_names_a_proxy_whose_haproxy_serves_on_without_it(scene):
+    proxies = first, second = two_proxies(scene)
+    token = first.token(f"--route {SHOP}")
+    shop = serving(scene, list(proxies), "shop", token)
+    second.signal(signal.SIGALRM)
+    check(second.wait(PROMPTLY) == 0, "the proxy did not exit with 0")
+    first.wait_status(second.name, "left", 20)
+    run(first, f"token revoke {token.id}", 1, ["is revoked at first.", "no answer from second"])
+    second.start().wait_rotation(SHOP)
+    stop_promptly(shop)
