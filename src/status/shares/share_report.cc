@@ -302,13 +302,18 @@ class ShareReport {
       if (worst == nullptr || side.possible - side.wanted > worst->possible - worst->wanted) worst = &side;
     }
     if (worst == nullptr) return;
-    const bool is_fixed = has_slots_ && !haproxy::is_one_of(out_.algorithm, "roundrobin random");
     out_.notes.push_back((worst->tag.empty() ? "the other tasks get " : worst->tag + " gets ") +
-                         share::amount_text(worst->possible) + ", not " + share::amount_text(worst->wanted) +
-                         (is_fixed ? ": HAProxy cannot change weights in this backend; use `balance roundrobin` or "
-                                     "`hash-type consistent`"
-                                   : ": HAProxy's weights are 1 to 256 (less during `slowstart`); run fewer tasks on "
-                                     "that side, or more on the other"));
+                         share::amount_text(worst->possible) + ", not " + share::amount_text(worst->wanted) + ": " +
+                         cause_of_excess(*worst));
+  }
+
+  [[nodiscard]] const char* cause_of_excess(const admin::ShareSide& side) const {
+    // A weight of 0 is exact under every algorithm, so a side with 0% gets requests only because shoal wants it to.
+    if (side.wanted == 0) return "too few tasks of the chosen version can serve; mend it, or roll it back";
+    if (has_slots_ && !haproxy::is_one_of(out_.algorithm, "roundrobin random"))
+      return "HAProxy cannot change weights in this backend; use `balance roundrobin` or `hash-type consistent`";
+    return "HAProxy's weights are 1 to 256 (less during `slowstart`); run fewer tasks on that side, or more on the "
+           "other";
   }
 
   void note_algorithm() {

@@ -276,3 +276,19 @@ def test_the_command_says_what_the_algorithm_the_weights_and_other_servers_make_
     notes("fixed", "0%")
     slots = [server for server in haproxy.servers("fixed") if server.name != "own"]
     check(sum(slot.in_rotation for slot in slots) == 1, f"{slots}")
+
+
+@test(seconds=60)
+def test_the_command_does_not_blame_the_weights_for_a_standby_that_helps_out(scene):
+    haproxy = scene.haproxy()
+    sidecar = scene.sidecar(haproxy, more={"haproxy": {"eject": True, "shares": [f"{POOL} version=v2 100%"]}})
+    worker = [PYTHON, os.path.join(PROGRAMS, "failing_worker.py")]
+    for name in ("v2-a1", "v2-a2", "v2-a3", "v1-a1"):
+        start(scene, sidecar, name, more={"worker": {"command": [*worker, name, scene.path(f"{name[:2]}.mode")]}})
+    wait_serving(haproxy, 3)
+    load = Load(haproxy.http_port, 40, clients=3, posts=False)
+    with open(scene.path("v2.mode"), "w", encoding="ascii") as f:
+        f.write("100")
+    note = "not 0%: too few tasks of the chosen version can serve"
+    wait_until(lambda: note in sidecar.command("share", "-o", "json"), 40, "the note", every=0.3)
+    load.result()
