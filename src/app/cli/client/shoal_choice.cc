@@ -36,12 +36,17 @@ bool has_not_joined(const std::vector<admin::Member>& view) {
   return view.size() == 1 && !cli::is_without_gossip(view);
 }
 
-/// Chooses a local shoal for a request that any cluster member can serve. Returns nullopt if none responds, or if the
-/// shoals do not form one cluster and there is no unique choice.
-std::optional<ControlPlace> any_member(Client& client, std::vector<ControlPlace> places, std::string_view task) {
+struct AnyMember {
+  std::optional<ControlPlace> place;
+  bool sees_several_clusters = false;  // Only gossip can show this.
+};
+
+/// Chooses a local shoal for a request that any cluster member can serve. The result has no place if none responds, or
+/// if the shoals do not form one cluster and there is no unique choice.
+AnyMember any_member(Client& client, std::vector<ControlPlace> places, std::string_view task) {
   // Prefer sidecars, because they outlive tasks.
   std::stable_partition(places.begin(), places.end(), [](const ControlPlace& p) { return p.role == "sidecar"; });
-  std::optional<ControlPlace> member;
+  AnyMember member;
   static_cast<void>(client.poll(kJoinPace, [&] {
     std::vector<std::vector<admin::Member>> views;
     std::vector<ControlPlace> answering;
@@ -53,8 +58,9 @@ std::optional<ControlPlace> any_member(Client& client, std::vector<ControlPlace>
     }
     if (views.empty()) return true;
     const std::size_t chosen = cli::is_one_cluster(views) ? 0 : choose_without_gossip(views, answering, task);
-    if (chosen < answering.size()) member = answering[chosen];
-    return member || std::none_of(views.begin(), views.end(), has_not_joined);
+    if (chosen < answering.size()) member.place = answering[chosen];
+    member.sees_several_clusters = !std::all_of(views.begin(), views.end(), cli::is_without_gossip);
+    return member.place || std::none_of(views.begin(), views.end(), has_not_joined);
   }));
   return member;
 }
@@ -74,9 +80,8 @@ ControlChoice choose_control_socket(Client& client, bool any_member_will_do, std
   const LocalShoals found = client.host.find_shoals(client.loaded);
   const std::vector<ControlPlace>& alive = found.running;
   if (alive.size() == 1) return {alive[0].socket, {}};
-  if (any_member_will_do && !alive.empty()) {
-    if (const auto place = any_member(client, alive, task)) return {place->socket, {}};
-  }
+  const AnyMember member = any_member_will_do && !alive.empty() ? any_member(client, alive, task) : AnyMember{};
+  if (member.place) return {member.place->socket, {}};
   if (alive.empty()) {
     cli::Outcome none =
         cli::failed(kExitUnavailable,
@@ -90,7 +95,7 @@ ControlChoice choose_control_socket(Client& client, bool any_member_will_do, std
     return {{}, none};
   }
   cli::Outcome several = cli::failed(
-      config::kExitUsage, any_member_will_do
+      config::kExitUsage, member.sees_several_clusters
                               ? "several shoals run here, and not all in one cluster; name one with --control-socket:"
                               : "several shoals run here; name one with --control-socket:");
   for (const ControlPlace& place : alive)
