@@ -39,6 +39,7 @@ void visit(V& v, Server& x) {
   v("tags", x.tags);
   v("backup", x.backup);
   v("proxies_excused", x.proxies_excused);
+  v("lacks_spare_slot", x.lacks_spare_slot);
 }
 
 template <typename V>

@@ -71,6 +71,8 @@ struct Server {
   // `proxies_excused` counts the HAProxies in which the server's health check fails but the failure is tolerated,
   // because the task passes the check in another backend listed in its setting health.any_of.
   std::uint32_t proxies_excused = 0;
+  // This is set only if it is true. The server is then in a slot, and its backend has none left for a further server.
+  std::optional<bool> lacks_spare_slot{};
   bool is_backend_in_maintenance = false;  // This is not serialized. The decoder derives it from `reason`.
   bool is_warming_up = false;              // The decoder derives this from `reason` too.
 };

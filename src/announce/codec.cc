@@ -413,6 +413,7 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.by_hand = note.by_hand;
     to.backup = note.backup;
     to.proxies_excused = note.proxies_excused;
+    to.lacks_spare_slot = note.lacks_spare_slot;
     to.proxies_standby = note.proxies_standby;
     const Bytes tags = note.tags.view();
     to.tags.size = static_cast<pb_size_t>(tags.size());
@@ -458,6 +459,7 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.by_hand = from.by_hand;
     note.backup = from.backup;
     note.proxies_excused = from.proxies_excused;
+    note.lacks_spare_slot = from.lacks_spare_slot;
     note.proxies_standby = from.proxies_standby;
     if (!note.tags.assign(Bytes(from.tags.bytes, from.tags.size))) return std::nullopt;
   }

@@ -54,6 +54,7 @@ announce::ServerNote note_of(const admin::Server& server) {
   out.by_hand = server.by_hand;
   out.proxies_standby = server.proxies_standby;
   out.proxies_excused = server.proxies_excused;
+  out.lacks_spare_slot = server.lacks_spare_slot.value_or(false);
   out.backup = server.backup;
   std::array<std::uint8_t, swim::kMetaBytesMax> memory{};
   if (server.tags) static_cast<void>(out.tags.assign(encode_meta(*server.tags, memory)));
@@ -84,6 +85,7 @@ admin::Server server_of(const announce::ServerNote& note) {
   out.by_hand = note.by_hand;
   out.proxies_standby = note.proxies_standby;
   out.proxies_excused = note.proxies_excused;
+  if (note.lacks_spare_slot) out.lacks_spare_slot = true;
   out.backup = note.backup;
   admin::TagPairs tags;
   const auto add = [&tags](std::string_view name, std::string_view value) { tags.emplace_back(name, value); };

@@ -55,6 +55,21 @@ bool has_answering_sidecar(const ClusterSnapshot& snapshot) {
                      [](const admin::SidecarServers& sidecar) { return sidecar.error.empty(); });
 }
 
+const ServerAtSidecar* server_without_spare_slot(const TaskRow& task) {
+  for (const ServerAtSidecar& each : task.servers) {
+    if (each.server->lacks_spare_slot.value_or(false)) return &each;
+  }
+  return nullptr;
+}
+
+bool is_slot_coming_free(const ServerAtSidecar& full) {
+  return std::any_of(full.sidecar->servers.begin(), full.sidecar->servers.end(), [&full](const admin::Server& other) {
+    const bool has_no_task = other.node.empty() && other.key.empty();
+    return other.pool == full.server->pool && !other.by_hand &&
+           (has_no_task || other.state == admin::ServerState::kDraining || other.state == admin::ServerState::kGone);
+  });
+}
+
 RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,
                               const ClusterSnapshot& before, const ClusterSnapshot& now) {
   const TaskTable tasks_before(before);

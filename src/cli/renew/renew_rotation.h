@@ -25,6 +25,11 @@ struct RenewedRotation {
 
 [[nodiscard]] bool has_answering_sidecar(const ClusterSnapshot& snapshot);
 
+/// Returns a server of the task whose backend has no slot left for the new worker's port, or null.
+[[nodiscard]] const ServerAtSidecar* server_without_spare_slot(const TaskRow& task);
+/// Returns true if another server of that backend is about to give up its slot, such as that of a replaced worker.
+[[nodiscard]] bool is_slot_coming_free(const ServerAtSidecar& full);
+
 /// Compares the cluster's state `before` the renewal with its state `now`. `ports` lists the new worker's ports.
 [[nodiscard]] RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,
                                             const ClusterSnapshot& before, const ClusterSnapshot& now);

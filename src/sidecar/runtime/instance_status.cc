@@ -46,6 +46,10 @@ bool InstanceStatus::may_take(const TaskRecord& task) const {
   return backends_.may_exist(backend) && (!has_read_ || options_.reads_only || slots_.may_take_servers(backend));
 }
 
+bool InstanceStatus::lacks_spare_slot(const Server& server) const {
+  return server.slot.exists() && !options_.writes_file && !slots_.has_spare_slot(server.backend_number);
+}
+
 announce::ReasonText InstanceStatus::configured_fault() const {
   return visibility() == Visibility::kRead ? backends_.configured_fault() : announce::ReasonText();
 }

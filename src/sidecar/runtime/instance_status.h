@@ -48,6 +48,8 @@ class InstanceStatus {
   [[nodiscard]] const Server* find(const TaskRecord& task) const;
   /// Returns false only if this HAProxy is certain to reject the task's server.
   [[nodiscard]] bool may_take(const TaskRecord& task) const;
+  /// Returns true if the server is in a slot, and a further server of its backend would have to wait for one.
+  [[nodiscard]] bool lacks_spare_slot(const Server& server) const;
   /// Returns why HAProxy cannot accept tasks in a backend that shoal's settings name, or "" if no problem is known.
   [[nodiscard]] announce::ReasonText configured_fault() const;
   /// Merges the state of the server `name` in this HAProxy into `status`. Each run of a task has its own server, and

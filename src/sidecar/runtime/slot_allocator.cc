@@ -203,6 +203,16 @@ bool SlotAllocator::must_give_way(const Server& server) const {
          !server.saved.exists() && options_.may_change_haproxy();
 }
 
+bool SlotAllocator::has_spare_slot(std::uint32_t backend_number) const {
+  // The last slots are the likeliest to be free.
+  for (std::uint32_t i = slots_.size(); i-- > 0;) {
+    const Slot& slot = slots_[i];
+    if (slot.pool != backend_number) continue;
+    if (slot.is_free() || (slot.server != Slot::kNone && has_lost_task(table_[slot.server]))) return true;
+  }
+  return false;
+}
+
 std::uint32_t SlotAllocator::find_orphan(std::uint32_t record) const {
   const std::uint32_t backend_number = table_.backend_number(registry_[record].announcement->pool);
   if (slots_.pool(backend_number).slots == 0) return SlotTable::kNone;

@@ -81,6 +81,8 @@ class SlotAllocator {
   void release(Instant now, Server& server);
   /// Returns true if the server must release its slot before haproxy.grace is over, because another task waits for one.
   [[nodiscard]] bool must_give_way(const Server& server) const;
+  /// Returns true if the backend has a slot that is free, or whose server would give way to a waiting task.
+  [[nodiscard]] bool has_spare_slot(std::uint32_t backend_number) const;
 
   // The next four methods handle HAProxy's replies. `batch` is the number of the batch of commands being answered. A
   // result of true means that the error is handled, and the change will be retried at once in a different way.

@@ -24,6 +24,7 @@ struct Shown : ProxyTally {
   bool is_uncountable = false;
   bool has_old_requests = false;
   bool is_former = false;  // True if the server's task has moved to another port.
+  bool lacks_spare_slot = false;
   std::uint32_t backup_number = 0;
   std::uint64_t requests = 0;
   TrafficReport report;
@@ -48,6 +49,7 @@ struct Shown : ProxyTally {
     is_held = is_held || server.held;
     (server.is_excused ? excused : standby) += server.is_standby && !server.row->gets_requests() ? 1 : 0;
     by_hand = by_hand || condition.by_hand;
+    lacks_spare_slot = lacks_spare_slot || core.instance(server.proxy).status().lacks_spare_slot(*server.row);
     in_rotation += server.row->gets_requests() ? 1 : 0;
     requests_now += condition.requests;
     requests += server.row->traffic().total();
@@ -208,6 +210,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, c
     row.proxies_standby = shown.standby;
     row.proxies_excused = shown.excused;
     row.backup = shown.backup_number;
+    if (shown.lacks_spare_slot) row.lacks_spare_slot = true;
     if (!has_counts || !shown.is_there) return;
     row.requests_now = shown.requests_now;
     row.requests = shown.requests;

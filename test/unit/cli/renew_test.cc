@@ -32,6 +32,23 @@ Kind kind_of(const ClusterSnapshot& before, const ClusterSnapshot& now) {
   return judge_renewed("a", std::array<std::uint32_t, 1>{81}, before, now).kind;
 }
 
+TEST_CASE("renew: a slot comes free only if its server is leaving of its own accord") {
+  ClusterSnapshot look = look_with(81, 2);
+  CHECK(server_without_spare_slot(TaskTable(look).row("a")) == nullptr);
+  std::vector<admin::Server>& servers = look.sidecars[0].servers;
+  servers[0].lacks_spare_slot = true;
+  servers.push_back(servers[0]);
+  servers[1].node = "b";
+  const TaskTable table(look);
+  const ServerAtSidecar* const full = server_without_spare_slot(table.row("a"));
+  REQUIRE(full != nullptr);
+  CHECK_FALSE(is_slot_coming_free(*full));
+  servers[1].state = admin::ServerState::kDraining;
+  CHECK(is_slot_coming_free(*full));
+  servers[1].by_hand = true;
+  CHECK_FALSE(is_slot_coming_free(*full));
+}
+
 TEST_CASE("renew: the new worker must serve wherever the old one did") {
   const ClusterSnapshot before = look_with(8081, 2);
   CHECK(kind_of(before, look_with(81, 2)) == Kind::kSettled);
