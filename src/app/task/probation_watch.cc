@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "app/task/port_witness.h"
+#include "cli/renew/renew_rotation.h"
 
 namespace shoal::app {
 namespace {
@@ -11,23 +12,27 @@ namespace {
 constexpr Duration kBaselineWait = 1s;
 // While two workers accept on one socket, HAProxy counts them as one server, and each gets about half of its requests.
 constexpr double kPartOfSharedSocket = 0.5;
+// A sidecar's report on a server's traffic reaches back at most this far.
+constexpr Duration kReportedTrafficAge = 20s;
 
 }  // namespace
 
 void ProbationWatch::poll(bool may_have_company) {
   const Instant now = task_.loop.now();
-  const std::uint32_t ticket = task_.config.worker.probation > Duration{} ? renewer_.current_ticket() : 0;
+  const std::uint32_t ticket = renewer_.current_ticket();
   if (std::exchange(ticket_, ticket) != ticket) {
     judge_ = {};
     old_addresses_.clear();
-    has_baseline_ = false;
+    has_baseline_ = has_seen_requests_ = lacks_spare_slot_ = false;
     began_at_ = now;
     version_ = 0;
   }
+  if (renewer_.is_exposed()) last_exposed_ = ticket;
+  if (renewer_.is_exposed() || task_.supervisor.former() == last_exposed_) last_exposed_at_ = now;
   if (ticket == 0) return;
   const std::string name(gossip_.name());
   has_baseline_ = has_baseline_ || renewer_.is_exposed();
-  if (!renewer_.is_exposed()) {
+  if (!renewer_.is_exposed() || task_.config.worker.probation == Duration{}) {
     judge_.forget(name);
   } else {
     judge_.watch(name, renewer_.shares_socket() ? kPartOfSharedSocket : 1);
@@ -35,6 +40,10 @@ void ProbationWatch::poll(bool may_have_company) {
   // A peer that gets the same version on its old port looks like the old version, and would excuse the failures.
   trusts_peers_ = !may_have_company || !renewer_.shares_socket();
   if (std::exchange(version_, sidecars_.version()) != sidecars_.version()) read_lists();
+  has_seen_requests_ = has_seen_requests_ || judge_.has_seen_requests(name);
+  // A server that HAProxy has yet to take looks unhealthy. That is a fault of the move, which has its own time limit.
+  const bool is_moving = renewer_.progress(ticket).stage == task::RenewalStage::kSwitching;
+  if (is_moving && casualty() && casualty()->kind == cli::Casualty::Kind::kUnhealthy) judge_.begin_again();
 }
 
 bool ProbationWatch::awaits_baseline() const {
@@ -49,6 +58,8 @@ task::Sight ProbationWatch::sight() const {
 
 void ProbationWatch::read_lists() {
   cli::ClusterSnapshot snapshot = own_snapshot(gossip_.name(), sidecars_.lists(began_at_));
+  if (renewer_.progress(ticket_).stage == task::RenewalStage::kQueued)
+    lacks_spare_slot_ = cli::server_without_spare_slot(cli::TaskTable(snapshot).row(gossip_.name())) != nullptr;
   if (has_baseline_) {
     drop_misleading_servers(snapshot);
   } else {
@@ -56,6 +67,11 @@ void ProbationWatch::read_lists() {
     has_baseline_ = !snapshot.sidecars.empty() && !awaits_baseline();
   }
   judge_.on_snapshot(task_.loop.now(), snapshot);
+  if (!renewer_.is_exposed() && is_history_tainted()) judge_.distrust_history();
+}
+
+bool ProbationWatch::is_history_tainted() const {
+  return renewer_.progress(last_exposed_).old_serves && task_.loop.now() - last_exposed_at_ < kReportedTrafficAge;
 }
 
 /// The judge takes all servers of this task for the new version, and all others for the old one. That is wrong for the

@@ -31,9 +31,15 @@ class ProbationWatch {
   [[nodiscard]] const std::optional<cli::Casualty>& casualty() const { return judge_.casualty(); }
   /// Returns what the task has seen of the HAProxies and of the new worker's answers.
   [[nodiscard]] task::Sight sight() const;
+  /// Returns true if the new worker has been seen to finish a request, or may have done so on a shared socket.
+  [[nodiscard]] bool has_seen_requests() const { return has_seen_requests_; }
+  /// Returns true if some HAProxy had no slot for another port of this task when the renewal began.
+  [[nodiscard]] bool lacks_spare_slot() const { return lacks_spare_slot_; }
 
  private:
   void read_lists();
+  /// Returns true if the sidecars may still report the failures of a rejected worker as those of this task.
+  [[nodiscard]] bool is_history_tainted() const;
   void drop_misleading_servers(cli::ClusterSnapshot& snapshot) const;
 
   const TaskParts& task_;
@@ -43,9 +49,13 @@ class ProbationWatch {
   cli::ChangeJudge judge_;
   std::uint32_t ticket_ = 0;  // This identifies the renewal that is being watched.
   Instant began_at_{};
+  std::uint32_t last_exposed_ = 0;  // This is the last new worker that could get requests.
+  Instant last_exposed_at_{};
   std::uint64_t version_ = 0;  // This is the last SidecarPoll::version() that was read.
   bool has_baseline_ = false;
   bool trusts_peers_ = true;
+  bool has_seen_requests_ = false;
+  bool lacks_spare_slot_ = false;
   std::set<std::string> old_addresses_;  // These servers existed before the new worker got requests.
 };
 

@@ -50,9 +50,19 @@ void ChangeJudge::begin_again() {
   casualty_.reset();
 }
 
+void ChangeJudge::distrust_history() {
+  for (auto& [backend, old] : old_versions_) old = {{}, old.latest};
+}
+
 bool ChangeJudge::awaits_answer() const {
   const auto is_mute = [](const auto& entry) { return entry.second.is_asked && !entry.second.has_answered; };
   return std::any_of(watched_.begin(), watched_.end(), is_mute);
+}
+
+bool ChangeJudge::has_seen_requests(const std::string& task) const {
+  const auto found = watched_.find(task);
+  const auto has_some = [](const auto& entry) { return entry.second.requests > 0; };
+  return found != watched_.end() && std::any_of(found->second.requests.begin(), found->second.requests.end(), has_some);
 }
 
 void ChangeJudge::forget(const std::string& task) {

@@ -49,6 +49,8 @@ class ChangeJudge {
   void watch(const std::string& task, double part = 1);
   /// Drops the casualty, and all that has counted against the watched tasks so far.
   void begin_again();
+  /// Drops what is known of the old version, except for the requests that it has finished since the first snapshot.
+  void distrust_history();
   /// Stops judging the task, and drops the casualty if it is this task.
   void forget(const std::string& task);
 
@@ -57,6 +59,8 @@ class ChangeJudge {
   /// Returns true if a watched task has got requests, and has not been seen to answer any. It may have only long polls.
   /// But it may also hang, which a sidecar takes some seconds to tell, and longer if HAProxy reloads meanwhile.
   [[nodiscard]] bool awaits_answer() const;
+  /// Returns true if the task is watched, and has finished a request since.
+  [[nodiscard]] bool has_seen_requests(const std::string& task) const;
 
  private:
   /// This is what one snapshot shows of a task.
