@@ -42,6 +42,10 @@ void visit(V& v, RenewReport& x) {
   v("is_undone", x.is_undone);
   v("lacks_hold", x.lacks_hold);
   v("unconfirmed", x.unconfirmed);
+  v("needs_new_port", x.needs_new_port);
+  v("forwards_reload", x.forwards_reload);
+  v("is_untested", x.is_untested);
+  v("unapplied", x.unapplied);
 }
 
 RenewReport too_old_to_renew() {

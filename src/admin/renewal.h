@@ -78,6 +78,11 @@ struct RenewReport {
   std::optional<bool> lacks_hold{};
   // After a return to the old worker, the HAProxies of these sidecars may still use the new worker's port.
   std::optional<std::vector<std::string>> unconfirmed{};
+  // In a response to kCheck, this is set if the new worker can only start on another port than the old one.
+  std::optional<bool> needs_new_port{};
+  std::optional<bool> forwards_reload{};   // In a response to kCheck, this is set if kReload would keep the worker.
+  std::optional<bool> is_untested{};       // After a success, this is set if the probation has seen no request.
+  std::optional<std::string> unapplied{};  // After a reload, this says which changes are not in force, and why.
   // If `fix` has kLockHint, this is the length of the advice before it. Only the decoder sets this, for the command.
   std::optional<std::size_t> lock_hint_at{};
 };

@@ -86,6 +86,7 @@ void visit(V& v, TaskStatus& x) {
   v("sidecars_left_out", x.sidecars_left_out);
   v("by_hand", x.by_hand);
   v("etcd", x.etcd);
+  v("failed_renewal", x.failed_renewal);
 }
 
 template <typename V>

@@ -74,6 +74,10 @@ struct ServiceRow {
   std::optional<EtcdKey> etcd;  // Where it is used.
 };
 
+/// This is the consequence of TaskStatus::failed_renewal.
+inline constexpr const char* kRestartRunsRejected =
+    "a restart would run the rejected program, unless you have replaced it";
+
 struct TaskStatus {
   OpenEnum<TaskState> state;
   std::vector<WorkerRow> workers;
@@ -93,6 +97,8 @@ struct TaskStatus {
   std::uint32_t sidecars_left_out = 0;
   bool by_hand = false;         // An operator has taken it out: by `wish`, or on the sockets of its HAProxies.
   std::optional<EtcdKey> etcd;  // Where it is used.
+  // This says why the last renewal failed. It is absent if none has failed, or a later one has succeeded.
+  std::optional<std::string> failed_renewal{};
 };
 
 /// One HAProxy of a sidecar.

@@ -19,6 +19,7 @@ app_task_sources = files(
   'task_statements.cc',
   'task_view.cc',
   'trial_check.cc',
+  'worker_settings.cc',
   'worker_setup.cc',
 )
 app_task_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_etcd_dep, app_worker_dep, task_dep, announce_dep,

@@ -70,34 +70,48 @@ admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std:
   for (const Request& known : requests_) {
     if (known.id != request.id || request.action == RenewAction::kCheck) continue;
     if (request.action == RenewAction::kUndo) task_.undo(known.generation);
-    return report_on(known.generation);
+    return report_on(known);
   }
   if (request.action == RenewAction::kPoll || request.action == RenewAction::kUndo) return {RenewState::kForgotten};
   if (task_.is_stopping()) return {RenewState::kStopping, std::string(admin::kTaskIsStopping)};
-  const bool is_reload = request.action == RenewAction::kReload;
-  if (config_.task.attach && !is_reload) {
+  if (config_.task.attach && request.action != RenewAction::kReload) {
     return {RenewState::kRefused, "it is attached to a server that shoal did not start (task.attach)",
             "run `shoal drain NAME --wait`, restart the server yourself, and run `shoal ready NAME`"};
   }
   if (request.action == RenewAction::kCheck) {
     return {.state = RenewState::kPossible,
             .backends = backends_tag_of(config_.task),
-            .lacks_hold = task_.lacks_hold() ? std::optional(true) : std::nullopt};
+            .lacks_hold = task_.lacks_hold() ? std::optional(true) : std::nullopt,
+            .needs_new_port = task_.needs_new_port() ? std::optional(true) : std::nullopt,
+            .forwards_reload = config_.worker.forwards_hup_by_choice ? std::optional(true) : std::nullopt};
   }
   if (requests_.size() == kRenewRequestsKept) requests_.erase(requests_.begin());
-  requests_.push_back({request.id, begin(is_reload, from)});
-  return report_on(requests_.back().generation);
+  requests_.push_back(begin(request, from));
+  return report_on(requests_.back());
 }
 
-std::uint32_t RenewHandler::begin(bool is_reload, std::string_view from) {
-  if (is_reload) task_.reread();
-  if (config_.task.attach) return 0;
-  if (is_reload && config_.worker.forwards_hup_by_choice) {
-    task_.forward_hup();
-    return 0;
+RenewHandler::Request RenewHandler::begin(const admin::RenewRequest& request, std::string_view from) {
+  const bool is_reload = request.action == admin::RenewAction::kReload;
+  const bool renews = !config_.task.attach && !(is_reload && config_.worker.forwards_hup_by_choice);
+  Request out{request.id};
+  if (is_reload) {
+    task_.reread(renews);
+    out.unapplied = task_.settings.unapplied(renews);
   }
-  log_.info("an operator wants a new worker", {{"asked_by", from}});
-  return task_.request();
+  if (renews) {
+    log_.info("an operator wants a new worker", {{"asked_by", from}});
+    out.generation = task_.request();
+  } else if (!config_.task.attach) {
+    task_.forward_hup();
+  }
+  return out;
+}
+
+admin::RenewReport RenewHandler::report_on(const Request& request) const {
+  admin::RenewReport report = report_on(request.generation);
+  if (report.state != admin::RenewState::kRunning && !request.unapplied.empty())
+    report.unapplied = (report.unapplied ? *report.unapplied + "; " : "") + request.unapplied;
+  return report;
 }
 
 admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
@@ -112,6 +126,7 @@ admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
   const task::RenewalProgress progress = task_.progress(generation);
   if (progress.is_over()) return {admin::RenewState::kForgotten};
   admin::RenewReport report{admin::RenewState::kRunning, renewal_step_text(progress.stage)};
+  if (progress.stage == task::RenewalStage::kQueued && task_.awaits_sidecars()) report.reason = "asking the sidecars";
   if (progress.stage == task::RenewalStage::kProbation) report.probation_ms = to_ms(config_.worker.probation);
   if (const std::string obstacle = task_.probation_obstacle(); report.probation_ms && !obstacle.empty())
     report.reason = "the probation waits, because " + obstacle;
@@ -136,20 +151,23 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
     for (std::size_t i = 0; i < config_.task.services.size(); ++i) report.ports.push_back(task_.port(i));
     report.probation_ms = to_ms(config_.worker.probation);
     if (config_.task.warm_up > Duration{}) report.warm_up_ms = to_ms(task_.warm_up_left());
+    if (config_.worker.probation > Duration{} && !task_.has_seen_requests()) {
+      report.is_untested = true;
+      log_.info("no request has tested the new worker", {{"generation", progress.generation}});
+    }
+    task_.settings.on_passed();
     return;
   }
   report.state = admin::RenewState::kFailed;
   report.reason = renewal_fault_text(progress, config_.worker);
   if (progress.fault == task::RenewalFault::kTaskStops) return;
   report.old_worker_serves = progress.old_serves;
-  if (progress.fault == task::RenewalFault::kUndone) {
-    report.is_undone = true;
-    report.output = task_.last_output();
-    return;
-  }
   const bool fails_requests = progress.fault == task::RenewalFault::kFailsRequests;
   if (!trouble.seen.empty()) report.reason.append(fails_requests ? ": it " : ": ").append(trouble.seen);
   report.fix = trouble.fix;
+  if (progress.fault == task::RenewalFault::kUndone) report.is_undone = true;
+  if (const std::string keys = task_.settings.on_rejected(report.reason); !keys.empty())
+    report.unapplied = "the task has gone back to its previous " + keys + "; only a reload tries the new values again";
   // Without an old worker to go back to, the supervisor has logged nothing.
   if (fails_requests && !progress.old_serves) {
     log_.error("the new worker has failed its probation, and no old worker is left",

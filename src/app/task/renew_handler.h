@@ -12,6 +12,7 @@
 #include "admin/renewal.h"
 #include "app/control/renew_api.h"
 #include "app/task/port_witness.h"
+#include "app/task/worker_settings.h"
 #include "base/log.h"
 #include "config/config.h"
 #include "status/task/worker_advice.h"
@@ -32,8 +33,12 @@ class RenewHandler {
     const PortWitness& witness;
     std::function<Duration()> warm_up_left;
     std::function<bool()> lacks_hold;  // See admin::RenewReport::lacks_hold.
-    /// Rereads the settings and the keyring.
-    std::function<void()> reread;
+    std::function<bool()> needs_new_port;
+    std::function<bool()> awaits_sidecars;  // See TaskRenewal::awaits_sidecars.
+    std::function<bool()> has_seen_requests;
+    WorkerSettings& settings;
+    /// Rereads the settings and the keyring. `renews` is true if a request for a fresh worker follows.
+    std::function<void(bool renews)> reread;
     std::function<void()> forward_hup;
     /// Returns the port that is announced for this service.
     std::function<std::uint16_t(std::size_t service)> port;
@@ -51,6 +56,7 @@ class RenewHandler {
   struct Request {
     std::uint64_t id = 0;
     std::uint32_t generation = 0;  // This is 0 if the request only reloaded settings and needed no new worker.
+    std::string unapplied{};       // See admin::RenewReport::unapplied.
   };
   struct Ended {
     std::uint32_t generation = 0;
@@ -58,8 +64,8 @@ class RenewHandler {
   };
 
   [[nodiscard]] admin::RenewReport answer(const admin::RenewRequest& request, std::string_view from);
-  /// Starts to execute a request. Returns the generation of the new worker, or 0 if no new worker is needed.
-  [[nodiscard]] std::uint32_t begin(bool is_reload, std::string_view from);
+  [[nodiscard]] Request begin(const admin::RenewRequest& request, std::string_view from);
+  [[nodiscard]] admin::RenewReport report_on(const Request& request) const;
   [[nodiscard]] admin::RenewReport report_on(std::uint32_t generation) const;
   /// Adds how far the HAProxies have followed the task back to its old worker.
   [[nodiscard]] admin::RenewReport with_way_back(const Ended& ended) const;

@@ -24,6 +24,7 @@
 #include "app/task/task_services.h"
 #include "app/task/task_statements.h"
 #include "app/task/task_view.h"
+#include "app/task/worker_settings.h"
 #include "app/task/worker_setup.h"
 #include "config/exit_codes.h"
 #include "gossip/member_status.h"
@@ -275,15 +276,16 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             [&](Instant now) { supervisor_.on_stop_signal(now, signal == SIGQUIT, supervisor_out_); });
       case SIGHUP:
         service_manager_.reload_begins();  // Ends in `settle`.
-        reread();
+        reread(config_.worker.on_hup == config::OnHup::kRenew);
         if (config_.worker.on_hup != config::OnHup::kRenew) return forward(SIGHUP);
         return drive_supervisor([this](Instant) { renewal_.on_sighup(supervisor_out_); });
       default: return forward(signal);
     }
   }
 
-  void reread() {
+  void reread(bool renews) {
     if (settings_.reread(log_)) gossip_.settings_changed();
+    worker_settings_.on_reread(renews);
     if (!config_.gossip.keyring_file.empty()) gossip_.reload_keys();
   }
 
@@ -381,11 +383,20 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     follow_worker();
     while (const auto ended = renewal_.renewer().take_outcome())
       renew_handler_.on_ended(*ended, renewal_.trouble_of(*ended));
+    end_renewal_without_result();
     if (std::exchange(carrying_out_, true)) return;
     while (!effects_.empty()) carry_out(effects_.pop());
     statements_.say_if_worker_changed();
     carrying_out_ = false;
     tell_state();
+  }
+
+  /// A SIGHUP without a probation renews the worker without the Renewer, which therefore gives no result.
+  void end_renewal_without_result() {
+    const std::uint32_t generation = worker_settings_.on_trial();
+    if (generation == 0 || renewal_.is_new(generation) || supervisor_.is_stopping()) return;
+    if (generation == supervisor_.generation()) return worker_settings_.on_passed();
+    worker_settings_.on_rejected("the new worker did not become ready");
   }
 
   /// A stopped worker would never finish the requests that are about to be waited for.
@@ -411,6 +422,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void carry_out(const task::SupervisorEffect& effect) {
     if (failure_trace_.on_effect(effect)) gossip_.set_tags(tags(state_tag_));
     if (const auto* spawn = std::get_if<task::SpawnWorker>(&effect)) {
+      worker_settings_.on_start(spawn->generation, renewal_.is_new(spawn->generation));
       workers_->start(spawn->generation, services_.sockets(), gossip_.advertise().addr,
                       renewal_.renewer().needs_own_port(spawn->generation));
     } else if (std::holds_alternative<task::CloseListener>(effect)) {
@@ -480,9 +492,13 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             .witness = renewal_.witness(),
             .warm_up_left = [this] { return renewal_.warm_up_left(); },
             .lacks_hold = [this] { return renewal_.lacks_hold(); },
+            .needs_new_port = [this] { return renewal_.needs_new_port(); },
+            .awaits_sidecars = [this] { return renewal_.awaits_sidecars(); },
+            .has_seen_requests = [this] { return renewal_.has_seen_requests(); },
+            .settings = worker_settings_,
             .reread =
-                [this] {
-                  reread();
+                [this](bool renews) {
+                  reread(renews);
                   renewal_.on_reload();
                 },
             .forward_hup = [this] { forward(SIGHUP); },
@@ -515,7 +531,12 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void fill_status(Instant now, admin::TaskStatus& out) {
     out.state = status::task_state_of(renewal_.shown_state());
     workers_->fill_status(now, supervisor_.generation(), supervisor_.has_ready_worker(), out);
+    for (admin::WorkerRow& row : out.workers) {
+      // The old worker may yet take over again, and a rejected one ends although it is the newer.
+      if (row.generation == supervisor_.former()) row.state = supervisor_.has_fallback() ? "running" : "ending";
+    }
     out.restarts = supervisor_.restarts();
+    if (!worker_settings_.failure().empty()) out.failed_renewal = worker_settings_.failure();
     out.wish = announce::to_text(wish_);
     const std::vector<admin::EtcdKey> keys = etcd_.status();
     for (const config::TaskBackend& backend : backends_of(config_.task)) {
@@ -650,6 +671,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskDrain drain_{parts_};
   TaskDeparture departure_{parts_, statements_, drain_};
   TaskRenewal renewal_{parts_, drain_, {control_.queries(), gossip_}, [this] { step_renewal(); }};
+  WorkerSettings worker_settings_{settings_, log_};
   RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.

@@ -90,7 +90,8 @@ task::RenewalWay TaskRenewal::way() const {
   // If workers inherit their socket from shoal, the old and the new worker can safely share it. Prefer a new port over
   // sharing only if every HAProxy's sidecar can confirm the switch.
   if (task_.services.first().is_passed()) {
-    const bool can_move = !keeps_port_ && gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on();
+    const bool can_move = !keeps_port_ && gossip.can_move() && !gossip.history().has_lost() && !task_.etcd.is_on() &&
+                          !probation_.lacks_spare_slot();
     return can_move ? allowed : task::RenewalWay::kSameSocket;
   }
   // The oldest sidecars leave no trace in etcd, so a task that finds none must assume one that cannot switch ports. A
@@ -237,6 +238,11 @@ status::WorkerTrouble TaskRenewal::trouble_of(const task::RenewalProgress& outco
 bool TaskRenewal::lacks_hold() const {
   return task_.services.renewal_way() == task::RenewalWay::kStopFirst && task_.announcements.sidecars_here() > 0 &&
          !task_.announcements.holds_requests();
+}
+
+bool TaskRenewal::needs_new_port() const {
+  return task_.services.renewal_way() == task::RenewalWay::kNewPort && !task_.services.first().is_passed() &&
+         task_.supervisor.has_ready_worker();
 }
 
 Duration TaskRenewal::warm_up_left() const {

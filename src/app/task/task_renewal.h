@@ -49,6 +49,15 @@ class TaskRenewal {
   [[nodiscard]] const PortWitness& witness() const { return witness_; }
   /// Returns true if a renewal would stop the worker first, and some HAProxy cannot let requests wait meanwhile.
   [[nodiscard]] bool lacks_hold() const;
+  /// Returns true if a renewal would start the new worker on another port, and the two cannot share a socket instead.
+  [[nodiscard]] bool needs_new_port() const;
+  /// Returns true if the next renewal waits only for responses of the sidecars.
+  [[nodiscard]] bool awaits_sidecars() const { return task_.supervisor.can_renew() && !renewer_.is_exposed(); }
+  /// Returns true if this generation is the new worker of a renewal in progress.
+  [[nodiscard]] bool is_new(std::uint32_t generation) const {
+    return generation == renewer_.current_ticket() || generation == task_.supervisor.newcomer();
+  }
+  [[nodiscard]] bool has_seen_requests() const { return probation_.has_seen_requests(); }
   /// Returns how much of task.warm_up the serving worker of a renewal has yet to run.
   [[nodiscard]] Duration warm_up_left() const;
   /// Returns the supervisor state to show in health and status reports. While a renewal stops the old worker, kEnding

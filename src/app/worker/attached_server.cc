@@ -44,6 +44,7 @@ Result<void> AttachedServer::open() {
 void AttachedServer::start(std::uint32_t generation, ServicePorts& ports, IpAddress advertised, bool /*own_port*/) {
   generation_ = generation;
   is_watching_ = true;
+  checks_.variables = config_.worker.env;
   checks_.describe(config_, ports.serving().used, advertised);
   advertised_at(advertised);
   look();

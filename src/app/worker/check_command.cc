@@ -35,12 +35,12 @@ task::WorkerSurroundings CheckContext::describe(const config::Config& config, st
     speaks_tls.push_back(config.task.services[i].speaks_tls());
     around.services.push_back({name, config::name_in_variables(name), port});
   }
-  std::size_t variables = 0;
-  while (environ[variables] != nullptr) ++variables;
-  around.parent_environment = {environ, variables};
+  std::size_t inherited = 0;
+  while (environ[inherited] != nullptr) ++inherited;
+  around.parent_environment = {environ, inherited};
   around.directory = directory;
   const AddressText address_text = to_text(address);
-  for (const std::string& variable : config.worker.env) {
+  for (const std::string& variable : variables) {
     around.own_variables.push_back(config::fill_variable(variable, {address_text.view(), services}));
   }
   // A check command does not get the listening socket. Nor does it get NOTIFY_SOCKET, so that it cannot send READY=1 in

@@ -128,6 +128,7 @@ void WorkerProcesses::report_no_start(const status::WorkerTrouble& trouble, int 
 int WorkerProcesses::spawn(std::uint32_t generation) {
   const WorkerOutput::Ends output = output_.open();
   new_checks_.directory.clear();
+  new_checks_.variables = config_.worker.env;
   if (!config_.worker.dir.empty()) {
     const Result<std::string> directory = reactor::resolve_directory(config_.worker.dir);
     if (!directory.ok()) {
@@ -159,6 +160,7 @@ int WorkerProcesses::spawn(std::uint32_t generation) {
   generations_.push_back(
       {.number = generation, .pid = spawned.value(), .since = loop_.now(), .directory = options.directory});
   generations_.back().mark.assign_cut(probes_.front()->mark());
+  generations_.back().variables = new_checks_.variables;
   watched_ = generation;
   new_checks_.serving = spawned.value();
   output_.started(spawned.value());
@@ -285,6 +287,7 @@ void WorkerProcesses::follow(std::uint32_t generation) {
   const std::vector<ServiceSocket>& sockets = ports_->of(generation).used;
   if (std::exchange(checks_.serving, found->pid) != found->pid || checks_.listeners[0] != sockets[0].bound()) {
     checks_.directory = found->directory;
+    checks_.variables = found->variables;
     checks_.describe(config_, sockets, new_checks_.advertised);
     for (std::size_t i = 0; i < sockets.size(); ++i) stop_watch_.aim(i, sockets[i].bound(), checks_.advertised);
   }

@@ -89,6 +89,7 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
     bool wants_terminal = false;  // And the kernel has stopped it for that.
     std::uint32_t accepts = 0;    // A bit for each service.
     std::string directory{};
+    std::vector<std::string> variables{};
   };
   /// A SecondStart belongs to the generation that was started last.
   struct SecondStart {

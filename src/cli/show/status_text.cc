@@ -100,6 +100,9 @@ void add_task(const admin::TaskStatus& t, Rows& rows) {
   if (t.workers.empty())
     rows.push_back({"worker", t.attached.empty() ? "none" : "attached, " + plain_text(t.attached)});
   if (t.restarts > 0) rows.push_back({"restarts", number(t.restarts)});
+  if (t.failed_renewal) {
+    rows.push_back({"last renewal", "failed: " + plain_text(*t.failed_renewal) + "; " + admin::kRestartRunsRejected});
+  }
   const std::string proxies = number(t.proxies_in_rotation) + (t.proxies_in_rotation == 1 ? " HAProxy" : " HAProxies");
   if (has_services(t)) {
     rows.push_back({rotation_label(t), proxies + ", in all its backends"});

@@ -143,6 +143,11 @@ void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const
   find_open_ports(report, host, out);
   if (worker_serves) find_refusals(report, task, since, ready.reason, out);
   find_full_queues(task, out);
+  if (task.failed_renewal && !report.own.stopping) {
+    out.push_back({std::string(report.own.name), "the last renewal failed: " + *task.failed_renewal,
+                   admin::kRestartRunsRejected,
+                   "put a working program and its settings in place, and renew or reload the task"});
+  }
 }
 
 }  // namespace shoal::status

@@ -26,6 +26,7 @@ TEST_CASE_FIXTURE(Running, "a file with an error changes no setting") {
   CHECK_FALSE(file.reread(captured.log));
   CHECK(captured.take().starts_with("error: SIGHUP: the settings stay as they are"));
   CHECK(file.config().gossip.allow.size() == 1);
+  CHECK_FALSE(file.refusal().empty());
 }
 
 TEST_CASE_FIXTURE(Running, "a reload sets the log's level, and warns of a removed access rule") {
@@ -41,6 +42,7 @@ TEST_CASE_FIXTURE(Running, "a setting that needs a restart is named and not appl
   CHECK_FALSE(file.reread(captured.log));
   CHECK(captured.take() == "warn: SIGHUP: changed settings need a restart settings=gossip.label\n");
   CHECK(file.config().gossip.label.empty());
+  CHECK(file.waiting() == "gossip.label");
 }
 
 }  // namespace
