@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
+#include <span>
 #include <utility>
 
 #include "admin/output_lines.h"
@@ -33,6 +35,8 @@ constexpr Duration kRenewSilenceMost = 15s;
 constexpr Duration kLostRotationWait = 1min;
 /// The wait is short for a server that was already out of rotation before the renewal, since it may never return.
 constexpr Duration kAbsentRotationWait = 5s;
+// A replaced worker usually finishes its requests, and so frees its slot, within this time.
+constexpr Duration kSpareSlotWait = 2min;
 // The timeout for journalctl is short, because its output only adds detail to an error message.
 constexpr Duration kJournalWait = 3s;
 
@@ -74,7 +78,8 @@ class OneRenewal {
 
   void say_skipped() { say("skipped; " + task_.report.reason); }
 
-  void renew() {
+  /// Before it changes anything, this warns of each maintenance that concerns one of the tasks in `announced`.
+  void renew(std::span<const cli::TaskRenewal> announced) {
     if (const std::string unreached = ShareClient(client_, {}).await_all_sidecars(); !unreached.empty()) {
       return end(RenewResult::kRefused, "a renewal needs all sidecars (" + unreached + ")");
     }
@@ -83,10 +88,14 @@ class OneRenewal {
       before = std::move(cluster.value());
       watch_.take(before);
     }
+    if (!await_spare_slot(before)) return;
+    warn_of_maintenance(before, announced);
     if (watch_.casualty() || !follow_task()) return;
     switch (task_.report.state.value()) {
       case RenewState::kRenewed: return await_rotation(before);
-      case RenewState::kReloaded: task_.result = RenewResult::kReloaded; return say("reloaded; " + task_.report.reason);
+      case RenewState::kReloaded:
+        end(RenewResult::kReloaded, with_unapplied(task_.report.reason));
+        return say("reloaded; " + task_.report.reason);
       case RenewState::kFailed:
         task_.result = RenewResult::kFailed;
         if (task_.report.is_undone && !explain_undoing()) return;
@@ -110,8 +119,8 @@ class OneRenewal {
   /// Waits until the new worker gets its full share of the requests. Renewing another task before that would leave
   /// too few warm workers.
   void await_warm_up() {
-    // A worker that gets no requests does not warm up. Its report then has a reason.
-    if (task_.result != RenewResult::kRenewed || !task_.report.reason.empty()) return;
+    // A worker that is out of rotation does not warm up.
+    if (task_.result != RenewResult::kRenewed || !is_in_rotation_) return;
     const Duration left = std::chrono::milliseconds(task_.report.warm_up_ms.value_or(0));
     const Instant warm_at = renewed_at_ + left;
     // An older task does not report its warm-up, but the sidecars do.
@@ -129,6 +138,48 @@ class OneRenewal {
           "warning: " + task_.name + " stops its worker first, and no other task serves " + backend +
           "; requests will fail meanwhile, because HAProxy lacks the hold (`shoal doctor` shows how to add it)"));
     }
+  }
+
+  /// This is no refusal, because a maintenance is a usual time for a change that the old version could not survive.
+  void warn_of_maintenance(const cli::ClusterSnapshot& cluster, std::span<const cli::TaskRenewal> tasks) {
+    const cli::TaskTable table(cluster);
+    std::set<std::string> backends;
+    for (const cli::TaskRenewal& task : tasks) {
+      for (const cli::ServerAtSidecar& each : table.row(task.name).servers) {
+        if (task.result != RenewResult::kUntouched || !each.server->is_backend_in_maintenance) continue;
+        if (!backends.insert(each.server->pool).second) continue;
+        client_.host.print_problem(plain_text("warning: the backend " + each.server->pool +
+                                              " is in maintenance, which leaves the renewal untested: a new worker "
+                                              "that gets no requests passes its probation"));
+      }
+    }
+  }
+
+  /// Returns false, and refuses the renewal, if the new worker needs a slot in HAProxy and none becomes free.
+  bool await_spare_slot(cli::ClusterSnapshot& cluster) {
+    std::string lack;
+    static_cast<void>(client_.poll({std::min(time_left(), kSpareSlotWait), kRenewPollMost, kRenewPollMost}, [&] {
+      if (!lack.empty()) {
+        auto fresh = client_.fresh_cluster();
+        if (!fresh.ok()) return false;
+        cluster = std::move(fresh.value());
+        watch_.take(cluster);
+      }
+      const cli::TaskTable table(cluster);
+      const cli::ServerAtSidecar* const full = cli::server_without_spare_slot(table.row(task_.name));
+      lack.clear();
+      if (full == nullptr || watch_.casualty()) return true;
+      lack = "all slots of the backend " + full->server->pool + " are taken at " + full->sidecar->name;
+      if (!cli::is_slot_coming_free(*full)) return true;
+      say("waiting for a free slot in HAProxy");
+      return false;
+    }));
+    if (lack.empty()) return true;
+    Result<admin::RenewReport> report = ask_about_renewal(client_, task_.name, RenewAction::kCheck);
+    if (!report.ok() || !report->needs_new_port || (run_.is_reload && report->forwards_reload)) return true;
+    end(RenewResult::kRefused, lack + ", and the new worker's port needs one");
+    task_.report.fix = "enlarge the backend's server-template, and reload HAProxy";
+    return false;
   }
 
   /// Watches the changed tasks until `is_over` returns true, one of them goes wrong, or `limit` has passed.
@@ -217,10 +268,19 @@ class OneRenewal {
       return end(is_checked ? RenewResult::kFailed : RenewResult::kUnknown,
                  "the new worker has replaced the old one, but " + rotation.note);
     }
-    if (!task_.report.probation_ms && run_.probation > Duration{})
+    if (!task_.report.probation_ms && run_.probation > Duration{}) {
       watch_until(run_.probation, "the new worker is on probation", [] { return false; });
-    end(RenewResult::kRenewed, rotation.note);
-    if (!is_casualty()) say(rotation.note.empty() ? "renewed" : "renewed; " + rotation.note);
+      if (!watch_.has_seen_requests(task_.name)) task_.report.is_untested = true;
+    }
+    is_in_rotation_ = rotation.note.empty();
+    if (task_.report.is_untested)
+      rotation.note.append(is_in_rotation_ ? "" : "; ").append("no request has tested the new worker");
+    end(RenewResult::kRenewed, with_unapplied(rotation.note));
+    if (!is_casualty()) say(task_.report.reason.empty() ? "renewed" : "renewed; " + task_.report.reason);
+  }
+
+  [[nodiscard]] std::string with_unapplied(const std::string& note) const {
+    return task_.report.unapplied ? note + (note.empty() ? "" : "; ") + *task_.report.unapplied : note;
   }
 
   [[nodiscard]] bool is_casualty() const { return watch_.casualty() && watch_.casualty()->task == task_.name; }
@@ -251,6 +311,7 @@ class OneRenewal {
   std::string last_step_;
   Instant renewed_at_{};
   bool has_begun_ = false;
+  bool is_in_rotation_ = false;
   bool can_undo_ = true;
 };
 
@@ -289,10 +350,11 @@ cli::Outcome run_renew(Client& client, const RenewRun& run, std::vector<cli::Tas
     }
   }
   const auto is_untouched = [](const cli::TaskRenewal& task) { return task.result == RenewResult::kUntouched; };
+  std::span<const cli::TaskRenewal> unannounced = tasks;
   for (cli::TaskRenewal& task : tasks) {
     if (!should_continue || !is_untouched(task)) continue;
     OneRenewal renewal(client_of(task), run, watch, task);
-    renewal.renew();
+    renewal.renew(std::exchange(unannounced, {}));
     if (std::any_of(tasks.begin(), tasks.end(), is_untouched)) renewal.await_warm_up();
     should_continue = task.went_well() && !watch.casualty();
   }

@@ -28,6 +28,8 @@ std::string renewals_json(const std::vector<TaskRenewal>& tasks) {
     json.text("result", kResults[static_cast<std::size_t>(task.result)]);
     json.text("reason", task.report.reason);
     json.text("fix", task.report.fix);
+    if (task.report.is_untested) json.boolean("untested", true);
+    if (task.report.unapplied) json.text("unapplied", *task.report.unapplied);
     if (task.result == RenewResult::kFailed) {
       json.boolean("old_worker_serves", task.report.old_worker_serves);
       if (task.report.unconfirmed) {
@@ -73,6 +75,7 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
   tell_worker_output(report.output, lines);
   if (!report.fix.empty()) lines.push_back("fix: " + report.fix);
   if (task.result != RenewResult::kFailed) return;
+  if (report.unapplied) lines.push_back(task.name + ": " + *report.unapplied);
   if (report.unconfirmed) {
     lines.push_back(task.name + ": the task has gone back to the old worker, but not every HAProxy has followed");
     for (const std::string& sidecar : *report.unconfirmed) {
