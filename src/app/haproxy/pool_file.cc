@@ -85,6 +85,13 @@ void PoolFile::close() {
   core_ = nullptr;
 }
 
+void PoolFile::find_trouble(std::vector<admin::Finding>& out) const {
+  if (error_.empty()) return;
+  out.push_back({"haproxy.state_file", "it cannot be written: " + error_,
+                 "after a restart, the servers are missing at first, and an earlier share rule may return",
+                 "make room on the disk, or make the file's directory writable for shoal's user"});
+}
+
 void PoolFile::pump() {
   if (writing_.is_running()) return;
   if (!std::exchange(is_urgent_, false) && changes_of(*core_) == written_changes_ && loop_.now() < refresh_at_) {
@@ -107,10 +114,9 @@ Result<void> PoolFile::write() const {
 void PoolFile::on_written(const Result<void>& written) {
   timer_.at(loop_.now() + (is_urgent_ ? urgent_delay_ : kWriteEvery));
   if (on_ended_) on_ended_(written);
-  if (written.ok() || std::exchange(failing_, true)) {
-    failing_ = !written.ok();
-    return;
-  }
+  if (written.ok()) return error_.clear();
+  refresh_at_ = loop_.now() + kRetryAfter;
+  if (!std::exchange(error_, written.error().message).empty()) return;
   log_.warn(
       "the last pool cannot be written; after a restart the sidecar serves once gossip has found the tasks",
       {{"reason", "state file: " + written.error().message}, {"fix", "set haproxy.state_file to a writable path"}});

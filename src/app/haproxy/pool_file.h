@@ -1,12 +1,14 @@
 // The last good pool on disk (haproxy.state_file): read once at the start, written anew some seconds after the pool has
-// changed. A file that cannot be written costs one warning; the sidecar goes on without.
+// changed. A file that cannot be written costs one warning and a finding; the sidecar goes on without.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "admin/findings.h"
 #include "base/log.h"
 #include "reactor/loop.h"
 #include "reactor/process/background_job.h"
@@ -23,6 +25,8 @@ class PoolFile {
   static constexpr Duration kWriteSoon = 100ms;
   /// An unchanged pool is written so often, so that its age says when the sidecar was last alive.
   static constexpr Duration kRefreshEvery = 1min;
+  /// A write that has failed is repeated after this time.
+  static constexpr Duration kRetryAfter = 10s;
 
   PoolFile(reactor::Loop& loop, Log& log);
 
@@ -39,6 +43,8 @@ class PoolFile {
   void write_soon(Duration delay = kWriteSoon);
   /// Writes once more, and waits for it.
   void close();
+  /// Adds a finding if the last write has failed.
+  void find_trouble(std::vector<admin::Finding>& out) const;
 
  private:
   void pump();
@@ -56,7 +62,7 @@ class PoolFile {
   Instant refresh_at_{};
   bool is_urgent_ = false;
   Duration urgent_delay_{};
-  bool failing_ = false;
+  std::string error_;  // This is empty unless the last write has failed.
   reactor::Timer timer_;
   reactor::BackgroundJob writing_;
 };

@@ -216,6 +216,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     failures_ = std::make_unique<FailureNotifier>(loop_, gossip_, etcd_.get(), *core_,
                                               [this](std::string_view node, auto news) { tell_notice(node, news); });
     pool_file_.follow(*core_);
+    view_.set_state_file(&pool_file_);
     service_manager_.ready();
     timer_.at(sidecar_->next_deadline());
   }

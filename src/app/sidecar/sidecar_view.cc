@@ -132,6 +132,7 @@ void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>
   for (const admin::BackendShares& backend : shares(now, {})) status::add_share_findings(backend, out);
   status::find_pending_tags(*core_, tags_, out);
   configs_.add_findings(out);
+  if (state_file_ != nullptr) state_file_->find_trouble(out);
   if (routing_ == nullptr) return;
   routing_->find_trouble(out);
   if (etcd_ != nullptr) etcd_->routes()->find_trouble(out);

@@ -9,6 +9,7 @@
 #include "app/control/role_view.h"
 #include "app/gossip/trust_driver.h"
 #include "app/haproxy/config_writer.h"
+#include "app/haproxy/pool_file.h"
 #include "app/proxy/routing.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
@@ -47,6 +48,8 @@ class SidecarView final : public RoleView {
   void set_routing(Routing* routing) { routing_ = routing; }
   /// `trust` is null unless the sidecar checks tokens. It must outlive this object.
   void set_trust(const TrustDriver* trust) { trust_ = trust; }
+  /// `file` must outlive this object.
+  void set_state_file(const PoolFile* file) { state_file_ = file; }
   /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
   [[nodiscard]] std::string_view take_line();
   /// What stops the work now. Allocates nothing while there is none.
@@ -92,6 +95,7 @@ class SidecarView final : public RoleView {
   const TaskTags& tags_;
   const gossip::JoinGate& gate_;
   const TrustDriver* trust_ = nullptr;
+  const PoolFile* state_file_ = nullptr;
   Routing* routing_ = nullptr;  // Null unless it keeps routes.
   const std::uint64_t start_id_ = reactor::entropy_u64();
   std::function<void()> count_requests_;

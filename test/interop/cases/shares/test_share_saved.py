@@ -3,8 +3,8 @@ import os
 import signal
 import time
 
-from rig import POOL, Log, check, test
-from rig.cli.commands import run
+from rig import POOL, Log, check, test, wait_until
+from rig.cli.commands import ask, run
 from rig.proxy.proxy import Proxy, serving_task
 from rig.shares.by_gossip import SWITCHED, check_rotation, post, share, tagged_task, wait_for_only
 
@@ -78,6 +78,17 @@ def test_a_rule_acts_and_warns_if_the_state_file_cannot_be_written_and_a_task_ha
     check(post(new)[1]["rule"] == SWITCHED, "the other task lacks the rule")
     os.mkdir(scene.path("missing"))
     check("has not saved" not in switch(sidecar), "the warning outlasts its cause")
+
+
+@test(seconds=60)
+def test_doctor_reports_a_state_file_for_as_long_as_it_cannot_be_written(scene):
+    _, sidecar, _ = two_versions(scene, scene.path("missing/pool.json"))
+
+    def is_reported():
+        return "haproxy.state_file: it cannot be written" in " ".join(ask(sidecar, "doctor")[1].split())
+    wait_until(is_reported, 15, "the finding", every=0.5)
+    os.mkdir(scene.path("missing"))
+    wait_until(lambda: not is_reported(), 30, "the end of the finding", every=1)
 
 
 @test(seconds=90)
