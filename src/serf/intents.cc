@@ -188,6 +188,11 @@ void Node::on_status(std::string_view node, std::uint64_t ltime, bool left) {
     apply_leave_intent({ltime + 1, node, false});
   } else {
     if (!clock_.witness_state(ltime)) return void(++counters_.clock_jumps);
+    // The peer holds a later time for our name than we have ever sent. That may be the leave intent of an earlier run,
+    // which a push/pull shows in no other way.
+    const Member* const self = node == name() && leave_ == Leave::kNo ? members_.get(node) : nullptr;
+    if (self != nullptr && ltime > self->status_ltime && !join_intent_due_ && !is_observer())
+      return broadcast_join_intent();
     apply_join_intent({ltime, node});
   }
 }

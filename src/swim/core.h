@@ -345,6 +345,7 @@ class Core final : private wire::MessageSink {
   void announce_self();
   void forget_own_news();
   void tell_left(const Record& record);
+  void challenge_leave(const Record& record, Bytes message);
   void broadcast_alive(const Record& record, std::uint64_t key);
   void send_alive(const Destination& to, const Record& record);
   void send_alive_to_sender();

@@ -232,6 +232,14 @@ void Core::expire_suspicions() {
   }
 }
 
+/// A leave names no run, so it may be that of a new member's predecessor. Nobody gossips to a member that has left, so a
+/// living one would hear of the leave only in its next push/pull. We therefore send it the message, which it can refute.
+void Core::challenge_leave(const Record& record, Bytes message) {
+  const bool is_new = now_ - record.state_change <= options_.timing.gossip_to_the_dead;
+  if (is_new && record.destination().id != kNoId && !leaving() && !options_.is_observer)
+    send_alone(record.destination(), message);
+}
+
 void Core::apply_dead(const wire::Dead& d) {
   const Slot slot = members_.find(d.node);
   if (slot == kNoSlot) return;
@@ -239,7 +247,11 @@ void Core::apply_dead(const wire::Dead& d) {
   if (d.incarnation < record.incarnation) return;
   unsuspect(slot);
   if (record.gone()) return;
-  if (slot == self_ && !leaving()) return refute(d.incarnation);
+  if (slot == self_ && !leaving()) {
+    refute(d.incarnation);
+    if (d.node == d.from && in_datagram_ && may_answer()) send_alive_to_sender();
+    return;
+  }
 
   std::array<std::uint8_t, 2 * kNameBytesMax + 128> memory;
   ByteWriter writer(memory);
@@ -247,6 +259,7 @@ void Core::apply_dead(const wire::Dead& d) {
   if (writer.ok()) {
     const BroadcastQueue::Token token = queue_.push(writer.written(), key_of(d.node));
     if (slot == self_) leave_.token = token;
+    if (d.node == d.from) challenge_leave(record, writer.written());
   }
   record.incarnation = d.incarnation;
   record.state = d.node == d.from ? State::kLeft : State::kDead;

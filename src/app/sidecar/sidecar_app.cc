@@ -438,6 +438,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       said.is_shoal = !wire::tag_value(member->meta(), kShoalTag).empty();
       said.is_task = decode_role(role) == MemberRole::kTask;
       said.token = gossip_.token_of(name);
+      said.is_hearsay = said.token == 0 && !core_->options().policy.requires_tokens;
       const auto value_of = [member](std::string_view tag) { return wire::tag_value(member->meta(), tag); };
       said.tags = core_->options().policy.members.marks_of(value_of);
     }

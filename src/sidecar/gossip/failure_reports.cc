@@ -25,6 +25,12 @@ void FailureReports::on_member(Instant now, const Member& member, TaskOutbox& ou
     registry_.endpoints().ask(now, index);
     if (task.lifeline != 0 && !task.silence.is_silent()) return dispute(now, index, {kRoundsUntilAsked, true});
   }
+  const bool has_left = member.status == MemberStatus::kLeaving || member.status == MemberStatus::kLeft;
+  if (has_left && member.is_hearsay && was_live && registry_.endpoints().can_ask(index) && task.cut_since == kNever &&
+      !task.silence.is_silent()) {
+    registry_.endpoints().ask(now, index);
+    return dispute(now, index, {kRoundsUntilAsked, true, member.status});
+  }
   // Gossip is forgetting a task whose failure report we had not applied. Apply it first, or the task would appear to
   // have left gracefully.
   if (member.status == MemberStatus::kReaped && disputed_.contains(index)) fail(now, index);
@@ -48,6 +54,10 @@ bool FailureReports::on_answer(Instant now, std::uint32_t index, TaskOutbox& out
   }
   disputes_[index].rounds = 0;
   if (!disputed_.contains(index) || !disputes_[index].was_never_away) return false;
+  if (disputes_[index].reported != MemberStatus::kFailed) {
+    out.add(PushPull{task.node, task.peer.endpoint});
+    return false;
+  }
   const Instant before = std::exchange(task.peer.wrongly_failed_at, now);
   if (before == kNever || now - before > kDisputeRound * kRoundsUntilFailed) {
     out.add(PushPull{task.node, task.peer.endpoint});
@@ -66,7 +76,7 @@ void FailureReports::on_deadline(Instant now) {
 }
 
 void FailureReports::fail(Instant now, std::uint32_t index) {
-  registry_.on_member(now, registry_[index].node, {}, MemberStatus::kFailed);
+  registry_.on_member(now, registry_[index].node, {}, disputes_[index].reported);
 }
 
 }  // namespace shoal::sidecar

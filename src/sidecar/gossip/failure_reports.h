@@ -3,6 +3,9 @@
 //
 // If the task's lifeline (its idle TCP connection to the sidecar) is open, the report is deferred until a query goes
 // unanswered. Otherwise the report takes effect at once, and a later response reverses it.
+//
+// A task announces its departure before it leaves the cluster. So if gossip reports the leave of a task that has not
+// departed, the report may be about an earlier run of that name, and is deferred in the same way.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +22,7 @@ class FailureReports {
   FailureReports(Registry& registry, Queries& queries)
       : registry_(registry), queries_(queries), disputed_(registry.capacity()), disputes_(registry.capacity()) {}
 
-  /// Forwards a membership change to Queries, unless it is a failure report that must be deferred.
+  /// Forwards a membership change to Queries, unless it is a report that must be deferred.
   void on_member(Instant now, const Member& member, TaskOutbox& out);
   /// Records that a task has responded to a query. `index` is its first Registry record (it has one per backend).
   /// Returns true if the caller should log a warning about a false failure report.
@@ -33,6 +36,7 @@ class FailureReports {
     // paused.
     std::uint8_t rounds;
     bool was_never_away;  // True if the report was deferred, and false if it took effect and a response reversed it.
+    MemberStatus reported = MemberStatus::kFailed;
   };
   void dispute(Instant now, std::uint32_t index, Dispute begun);
   void fail(Instant now, std::uint32_t index);

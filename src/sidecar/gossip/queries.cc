@@ -121,6 +121,8 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
   TaskRecord& node = registry_[first];
   if (node.peer.is_shoal && node.peer.unanswered_solicits >= kSolicitsUntilUnreachable) node.peer.unreachable_at = now;
   if (!node.is_present()) {
+    // Gossip may have reported the end of an earlier run. A push/pull lets this run refute that.
+    ask_address(now, node.node, node.peer.endpoint, out);
     return refuse(kKind, ref, Reason::kRetry, "the sidecar does not see this node as alive yet", out);
   }
   const std::optional<announce::Announcement> said = announce::decode_announcement(payload);

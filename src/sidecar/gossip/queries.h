@@ -42,6 +42,7 @@ struct Member {
   bool is_task = false;     // Tag role=task: gets solicits.
   TagMarks tags;            // Policy::members has marked them.
   std::uint64_t token = 0;  // This is the id of the token that the member has proved, or 0.
+  bool is_hearsay = false;  // True if any member's gossip can set `status`, which is the case without tokens.
 };
 
 /// A query as it came in. All of it is borrowed for the call.

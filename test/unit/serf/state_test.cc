@@ -91,6 +91,16 @@ TEST_CASE("a member that has come back stays alive when a peer still lists it as
   CHECK(me.events == Lines{});
 }
 
+TEST_CASE("a peer that holds a later time for our name than we have sent gets a later join intent") {
+  LoneNode me;
+  me.know("b", 2);
+  me.forget();
+  const std::string name(me.node.name());
+  me.exchange(test::push_pull({}, false, encode_state({{{name, 7}}, {}, 0})));
+  CHECK(me.status_ltime(name) > 7);
+  CHECK(me.told().size() == 1);
+}
+
 TEST_CASE("a member whose leave we have missed leaves by a peer's state") {
   // memberlist 0.1 has no state for those who left, and calls them dead.
   for (const auto& [state, status] : {std::pair<std::uint8_t, std::string>{3, "left"}, {2, "leaving"}}) {

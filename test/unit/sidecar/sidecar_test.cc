@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "announce/codec.h"
 
@@ -75,6 +76,34 @@ struct Alone {
 };
 
 }  // namespace
+
+TEST_CASE("a rumoured leave takes effect only when a task that has not departed stops answering") {
+  for (const bool is_hearsay : {true, false}) {
+    Alone a;
+    Member member{"web", {IpAddress::v4(10, 0, 0, 1), 7947}, MemberStatus::kAlive, true, true, {}, 0, is_hearsay};
+    const auto tell = [&](MemberStatus status) {
+      member.status = status;
+      a.sidecar.on_member(a.now, member, a.out);
+      a.drain();
+    };
+    const auto answer_for = [&](int rounds) {
+      for (; rounds > 0; --rounds) {
+        for (const Asked& asked : std::exchange(a.asked, {})) a.answer(asked);
+        a.run(100ms);
+      }
+    };
+    tell(MemberStatus::kAlive);
+    answer_for(1);
+    const TaskRecord& task = a.sidecar.core().registry()[a.sidecar.core().registry().find("web")];
+    tell(MemberStatus::kLeaving);
+    tell(MemberStatus::kLeft);
+    answer_for(50);
+    CHECK(task.is_present() == is_hearsay);
+    a.run(3s);
+    CHECK(task.membership.status() == MemberStatus::kLeft);
+    CHECK(a.warnings == 0);
+  }
+}
 
 TEST_CASE("while HAProxy is away each task is said to wait for it, once, however many there are") {
   Alone a;

@@ -110,6 +110,20 @@ TEST_CASE("a member that has a new id and no higher incarnation is shown its old
   CHECK(me.sent.at(0).parts == Lines{"to 33", "alive 3 member 10.0.0.2:7946 meta c100000016"});
 }
 
+TEST_CASE("a new member is shown the leave of its name, and a member refutes such a leave to its sender") {
+  LoneCore me(with_id());
+  me.hear(test::alive({1, "member", peer(2), meta_with(kMemberId)}));
+  me.hear(test::alive({1, "agent", peer(3)}));
+  me.quiet();
+  me.hear(test::dead(3, "agent", "agent"));
+  CHECK(me.sent.empty());
+  me.hear(datagram_for(kOwnId, {test::dead(3, "me", "me")}), peer(2));
+  CHECK(me.sent.at(0).parts.at(1).starts_with("alive 4 me"));
+  me.hear(test::dead(3, "member", "member"));
+  CHECK(me.sent.at(1).parts.at(0) == "to 22");
+  CHECK(me.sent.at(1).parts.at(1).starts_with("dead 3 member"));
+}
+
 TEST_CASE("a ping for another id gets a nack without news, even under our name") {
   LoneCore me(with_id());
   const Endpoint sender = peer(5);
