@@ -8,6 +8,7 @@
 
 #include "app/common/render_reply.h"
 #include "app/haproxy/pool_file.h"
+#include "app/haproxy/refusing_servers.h"
 #include "base/packed.h"
 #include "config/server_options.h"
 #include "reactor/fs/stall_guard.h"
@@ -348,12 +349,13 @@ std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
   if (core_ != nullptr) return sidecar::file_servers(loop_.now(), *core_, sync_->file_servers());
   // Before HAProxy's first start, trust a file that shoal wrote, even if it lists no servers. Use the state file only
   // if there is no such file.
-  if (!sync_->last_good()) return last_pool();
-  std::vector<haproxy::FileServer> servers = sync_->file_servers();
+  const bool has_file = static_cast<bool>(sync_->last_good());
+  std::vector<haproxy::FileServer> servers = has_file ? sync_->file_servers() : last_pool();
   // The file may still list a task whose token has been revoked. Keep only the servers that the state file lists too.
-  if (config_.trust.is_enforced()) sidecar::remove_unsaved_servers(servers, last_pool());
+  if (has_file && config_.trust.is_enforced()) sidecar::remove_unsaved_servers(servers, last_pool());
   // The routes that protected a server may have been lost since, so the server waits for the running sidecar.
   std::erase_if(servers, [](const haproxy::FileServer& server) { return server.is_protected; });
+  if (config_.proxy.is_on && !servers.empty()) remove_refusing_servers(servers);
   return servers;
 }
 

@@ -1,9 +1,11 @@
 """Tests that the proxy starts and recovers after a power cut has damaged its files.
 
 By default each kind of damage hits all files at once. With SHOAL_TEST_SOAK=1 it also hits each file alone."""
+import concurrent.futures
 import os
 import pathlib
 import re
+import time
 
 from rig import IS_SOAK, check, servers_in, test, wait_until
 from rig.certificates import AUTHORITY, Certificate
@@ -76,6 +78,35 @@ def test_the_proxy_recovers_from_any_damage_to_its_files(scene):
             check(secure.get(APP).headers["X-Lines"], f"the lines are lost with {what}")
             check(bool(proxy.log.find(ROUTES_LOST, mark)) == (directory / "routes.map" in hit), f"the log with {what}")
             proxy.kill()
+
+
+@test()
+def test_the_first_requests_after_a_power_cut_wait_for_their_tasks(scene):
+    proxy = Proxy(scene)
+    names = {f"{name}.test": name for name in "abc"}
+    tasks = [routed_task(scene, proxy, name, host) for host, name in names.items()]
+    proxy.wait_serving(*tasks)
+    saved = pathlib.Path(f"{proxy.dir}/haproxy.cfg")
+    wait_until(lambda: saved.read_bytes().count(b"server shoal-") == len(tasks), 30, "the saved servers")
+    for program in (proxy, *tasks):
+        program.kill()
+
+    def first_answer(host):
+        def attempt():
+            try:
+                return proxy.client.who(host)
+            except ConnectionRefusedError:
+                return None
+        return wait_until(attempt, 30, f"an answer for {host}", every=0.005)
+
+    with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+        answered = pool.map(first_answer, names)
+        proxy.start()
+        time.sleep(1)
+        for task in tasks:
+            task.start(wait=False)
+        found = list(answered)
+    check(found == list(names.values()), f"the first requests have got {found}")
 
 
 @test()
