@@ -546,8 +546,8 @@ Summaries decide(const BackendPolicy& policy, std::span<const Candidate> servers
   const bool is_relieved =
       active.has_serving() || backups.has_serving() || (policy.has_static_server && backups.offer() != Relief::kNone);
   for (std::size_t i = 0; i < servers.size(); ++i) {
-    if (tiers.is_barred(servers[i])) plan_barred(policy, servers[i], is_relieved, out[i]);
     out[i].awaits_chosen = tiers.awaits_chosen(servers[i]);
+    if (tiers.is_barred(servers[i])) plan_barred(policy, servers[i], is_relieved || out[i].awaits_chosen, out[i]);
   }
 
   BackupOrder order(policy, tiers, servers, out);

@@ -46,9 +46,11 @@ class Tiers {
 
   /// Notes which versions have a working server. Call this before `is_barred`, `has_alternative` and `is_recalled`.
   void survey(std::span<const Candidate> servers, std::span<const Decision> ranked);
-  /// Returns true if the server must not stand in yet, because requests wait for the chosen version.
+  /// Returns true if the server must not stand in yet, because requests wait for the chosen version. A version
+  /// that serves already keeps its requests, unless it has been rolled back.
   [[nodiscard]] bool awaits_chosen(const Candidate& server) const {
-    return policy_.awaits_chosen && server.present_weight == 0 && of(server) != Tier::kChosen;
+    if (!policy_.awaits_chosen || of(server) == Tier::kChosen) return false;
+    return server.present_weight == 0 || of(server) == Tier::kRolledBack;
   }
   /// Returns true if the server must get no requests, because awaits_chosen() is true or its version is rolled back.
   /// The latter applies while another version works. At startup, a working version may still be undiscovered, so it

@@ -1,6 +1,7 @@
 #include "sidecar/rotation/planned_pauses.h"
 
-#include "sidecar/policy/tiers.h"
+#include <algorithm>
+
 #include "sidecar/rotation/share_progress.h"
 #include "sidecar/table/former_servers.h"
 
@@ -17,6 +18,21 @@ bool takes_requests(const Candidate& server) { return passes_limits(server) && s
 /// Returns true if the task has asked for no more requests. Its server may stay in rotation for lack of others.
 bool has_stepped_aside(const Candidate& server) {
   return server.suspicion == Suspicion::kUnready || server.cause == Cause::kKeyGone;
+}
+
+share::VersionId version_of(const share::Share& named) { return share::version_id(named.tag, named.value); }
+
+bool is_chosen_version(const share::Rule& rule, share::VersionId version) {
+  return std::any_of(rule.shares.begin(), rule.shares.end(), [&](const share::Share& each) {
+    return version_of(each) == version && rule.wanted(rule.position_of(each)) > 0;
+  });
+}
+
+/// Returns the main version while a canary has a share, and otherwise the version that served last, or 0.
+share::VersionId fallback_version(const BackendRule& rule) {
+  const share::Share* const whole = rule.rule.whole();
+  const bool has_canary = whole != nullptr && rule.rule.wanted(rule.rule.position_of(*whole)) < share::kWhole;
+  return has_canary ? version_of(*whole) : rule.census.memory().previous;
 }
 
 }  // namespace
@@ -37,7 +53,8 @@ bool PlannedPauses::is_about_to_serve(const Server& server, const Candidate& can
 }
 
 /// Handles a task that has joined the cluster, but has announced no server since it started.
-void PlannedPauses::add_new_task(const BackendRule& rule, const TaskRecord& task, PauseSigns& signs) const {
+void PlannedPauses::add_new_task(const BackendRule& rule, share::VersionId version, const TaskRecord& task,
+                                 PauseSigns& signs) const {
   const TagSource* const tags = rules_.tag_source();
   if (tags == nullptr) return;
   const bool is_default = rule.backend == options_.registry.default_pool;
@@ -47,14 +64,14 @@ void PlannedPauses::add_new_task(const BackendRule& rule, const TaskRecord& task
   const share::Side side = rule.rule.side_of(value_of);
   // An orchestrator may stop the chosen version before it starts a new one, which will then take over (vacancies.h).
   const std::string_view tag = rule.rule.version_tag();
-  const bool is_successor =
-      side == share::kOthers && rule.census.memory().is_new(share::version_id(tag, value_of(tag)));
-  if (rule.rule.wanted(side) == 0 && !is_successor) return;
+  const share::VersionId own = share::version_id(tag, value_of(tag));
+  const bool is_successor = side == share::kOthers && rule.census.memory().is_new(own);
+  if (version != 0 ? own != version : rule.rule.wanted(side) == 0 && !is_successor) return;
   if (prospect == Prospect::kFailing) signs.is_failing = true;
   if (prospect == Prospect::kStarting) signs.starting_since = earlier(signs.starting_since, task.peer.alive_since);
 }
 
-/// Handles a task of a chosen version that has announced its server.
+/// Handles a task of an awaited version that has announced its server.
 void PlannedPauses::add_known_task(Instant now, const TaskRecord& task, PauseSigns& signs) const {
   if (task.wish != announce::Wish::kNone) {
     signs.is_held_out = signs.is_held_out || task.is_present();
@@ -78,30 +95,71 @@ void PlannedPauses::add_known_task(Instant now, const TaskRecord& task, PauseSig
   }
 }
 
-PauseSigns PlannedPauses::read_signs(Instant now, const BackendRule& rule, std::span<const std::uint32_t> rows,
-                                     std::span<const Candidate> servers) const {
+PauseSigns PlannedPauses::read_signs(Instant now, const BackendRule& rule, share::VersionId version,
+                                     std::span<const std::uint32_t> rows, std::span<const Candidate> servers) const {
   PauseSigns signs;
   // A task that is away has no row after HAProxy has reloaded, so search all tasks.
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     const TaskRecord& task = registry_[i];
     if (!task.used || task.is_remembered()) continue;
     if (registry_.is_new_start(task)) {
-      add_new_task(rule, task, signs);
+      add_new_task(rule, version, task, signs);
     } else if (task.has_server() && task.announcement->pool == rule.backend && !task.announcement->role.is_backup &&
-               (rule.rule.wanted(task.group.side) > 0 || rule.is_new_version(task))) {
+               (version != 0 ? task.version == version
+                             : rule.rule.wanted(task.group.side) > 0 || rule.is_new_version(task))) {
       add_known_task(now, task, signs);
     }
   }
   const TagSource* const tags = rules_.tag_source();
   for (std::size_t i = 0; i < rows.size(); ++i) {
     const TaskRecord* const task = live_task_of(rows[i]);
-    if (task == nullptr || table_[rows[i]].is_backup() || rule.rule.wanted(servers[i].group.side) == 0) continue;
+    if (task == nullptr || table_[rows[i]].is_backup()) continue;
+    if (version != 0 ? task->version != version : rule.rule.wanted(servers[i].group.side) == 0) continue;
     signs.is_held_out = signs.is_held_out || servers[i].mark != Mark::kNone;
     if (is_about_to_serve(table_[rows[i]], servers[i])) signs.starting_since = earlier(signs.starting_since, now);
     if (task->is_unready() && takes_requests(servers[i]) && tags != nullptr && tags->has_healthy_worker(*task))
       signs.serves_unready = true;
   }
   return signs;
+}
+
+/// Follows the fallback as if it were the chosen version. Returns true if it is in a planned pause, and no other chosen
+/// version is left to serve.
+bool PlannedPauses::awaits_fallback(Instant now, const BackendRule& rule, const Tiers& tiers, Duration hold,
+                                    std::span<const std::uint32_t> rows, std::span<const Candidate> servers) {
+  Fallback& fallback = fallbacks_[table_[rows[0]].backend_number];
+  // A rollback makes the fallback the chosen version, and its pause goes on.
+  const bool goes_on = fallback.is_paused && is_chosen_version(rule.rule, fallback.version);
+  const share::VersionId version = goes_on ? fallback.version : fallback_version(rule);
+  if (version != fallback.version || hold == Duration{}) fallback = {.pause = {}, .version = version};
+  if (version == 0 || hold == Duration{}) return false;
+  PauseServers found;
+  bool has_chosen = false;
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    const Candidate& server = servers[i];
+    const TaskRecord* const task = live_task_of(rows[i]);
+    if (task == nullptr || server.weight == 0 || !takes_requests(server) || table_[rows[i]].is_backup()) continue;
+    const Tier tier = tiers.of(server);
+    if (task->version == version) {
+      if (tier != Tier::kRolledBack && !has_stepped_aside(server)) found.chosen_can_serve = found.chosen_serves = true;
+      continue;
+    }
+    // A chosen version may yet be rolled back, and counts as such.
+    const bool is_standby = tier != Tier::kChosen && tier != Tier::kRolledBack;
+    (is_standby ? found.has_standby : found.has_rolled_back) = true;
+    found.other_serves = found.other_serves || (is_standby && server.present_weight > 0);
+    found.uses_keys = found.uses_keys || task->by_key;
+    // Requests cannot wait while an unready server takes them, so a healthy older version is better then.
+    const bool serves_unready = has_stepped_aside(server) && server.probe == Probe::kAccepts;
+    has_chosen = has_chosen || (tier == Tier::kChosen && (!server.is_suspect() || serves_unready));
+  }
+  if (!fallback.is_followed && !found.chosen_can_serve) return false;
+  const bool needs_signs = fallback.pause.needs_signs(found);
+  const PauseSigns signs = needs_signs ? read_signs(now, rule, version, rows, servers) : PauseSigns{};
+  fallback.is_paused = fallback.pause.update(now, found, signs, hold);
+  fallback.is_followed = found.chosen_can_serve || fallback.is_paused;
+  if (fallback.is_paused) schedule_.plan_all_at(now + kPauseLookGap);
+  return fallback.is_paused && !has_chosen;
 }
 
 bool PlannedPauses::update(Instant now, const BackendPolicy& policy, std::span<const std::uint32_t> rows,
@@ -132,7 +190,10 @@ bool PlannedPauses::update(Instant now, const BackendPolicy& policy, std::span<c
   const Duration hold = has_hold_ && !has_other_server ? catalog_.options().config(name.view()).hold : Duration{};
   Pause& pause = pauses_[backend];
   const bool needs_signs = hold > Duration{} && pause.needs_signs(found);
-  const bool waits = pause.update(now, found, needs_signs ? read_signs(now, rule, rows, servers) : PauseSigns{}, hold);
+  const PauseSigns signs = needs_signs ? read_signs(now, rule, 0, rows, servers) : PauseSigns{};
+  const bool awaits_chosen = pause.update(now, found, signs, hold);
+  const bool has_stand_in = found.has_standby || found.has_rolled_back;
+  const bool waits = (awaits_fallback(now, rule, tiers, hold, rows, servers) && has_stand_in) || awaits_chosen;
   if (waits && !waiting_.contains(backend))
     log_side(EventKind::kChosenAwaited, name, rule.rule, share::kOthers, report);
   waits ? waiting_.insert(backend) : waiting_.erase(backend);
@@ -142,12 +203,14 @@ bool PlannedPauses::update(Instant now, const BackendPolicy& policy, std::span<c
 
 void PlannedPauses::give_up(std::uint32_t backend) {
   pauses_[backend].give_up();
+  fallbacks_[backend].pause.give_up();
   waiting_.erase(backend);
   schedule_.plan_all();
 }
 
 void PlannedPauses::forget(std::uint32_t backend) {
   pauses_[backend] = {};
+  fallbacks_[backend] = {};
   waiting_.erase(backend);
 }
 

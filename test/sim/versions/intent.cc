@@ -50,6 +50,19 @@ bool Intent::is_only_choice(std::size_t version, const Counts& counts) const {
   return has_all && counts[version].tasks == 1 && counts[version].healthy == 1;
 }
 
+std::size_t Intent::only_fallback(const Counts& counts) const {
+  if (previous_ == kVersions || rule_.find(share_of(previous_)) != nullptr || rule_.whole() == nullptr)
+    return kVersions;
+  for (std::size_t version = 0; version < kVersions; ++version) {
+    const VersionCount& count = counts[version];
+    const bool has_all = rule_.wanted(rule_.position_of(share_of(version))) == share::kWhole;
+    const bool is_quiet = has_all ? count.tasks > 0 && count.healthy == count.tasks
+                                  : !is_chosen(version) && count.serving == 0 && !may_succeed(version);
+    if (!is_quiet) return kVersions;
+  }
+  return counts[previous_].tasks == 1 && counts[previous_].healthy == 1 ? previous_ : kVersions;
+}
+
 std::string Intent::judge_pause(std::size_t version, const Counts& counts, Duration waited, bool may_wait) const {
   VersionCount others;
   for (std::size_t other = 0; other < kVersions; ++other) {

@@ -43,12 +43,15 @@ class Intent {
                                         bool may_wait) const;
   /// Returns true if `version` has 100% and one healthy task, and only versions that are not new could replace it.
   [[nodiscard]] bool is_only_choice(std::size_t version, const Counts& counts) const;
+  /// Returns the version that served last, if it has one healthy task on standby behind a healthy version with 100%.
+  /// Otherwise returns kVersions.
+  [[nodiscard]] std::size_t only_fallback(const Counts& counts) const;
 
   [[nodiscard]] const share::Rule& rule() const { return rule_; }
   [[nodiscard]] bool rolled_back_serves(const Counts& counts) const;
+  [[nodiscard]] bool is_chosen(std::size_t version) const;
 
  private:
-  [[nodiscard]] bool is_chosen(std::size_t version) const;
   [[nodiscard]] bool may_succeed(std::size_t version) const;
 
   share::Rule rule_;

@@ -147,6 +147,8 @@ class World final : sidecar::TagSource {
   /// Renews, restarts or kills the only task that serves, and checks who gets the requests until it is back.
   void pause() {
     const Counts before = count();
+    if (const std::size_t fallback = intent_.only_fallback(before); fallback < kVersions)
+      return fail_in_pause_of(fallback);
     const auto serves = [this](const Task& task) { return server_serves(task); };
     if (std::count_if(tasks_.begin(), tasks_.end(), serves) != 1) return;
     const auto index = static_cast<std::size_t>(std::find_if(tasks_.begin(), tasks_.end(), serves) - tasks_.begin());
@@ -161,19 +163,40 @@ class World final : sidecar::TagSource {
     } else {
       end(index, crashes);
       if (!crashes) pass(rng_.below(2s));
-      starting_ = next_name(version);
-      stage_.member(starting_, hosts_ + 1);
-      sidecar::GossipPeer& peer = stage_.core->registry()[stage_.core->registry().find(starting_)].peer;
-      peer.is_task = true;
-      peer.alive_since = stage_.now;
+      begin_start(version);
     }
+    watch_pause(version, has_hold_ && !crashes);
+    renews ? announce(tasks_[index]) : start(version);
+  }
+
+  /// Restarts the only task of the version that served last, and kills the chosen version meanwhile.
+  void fail_in_pause_of(std::size_t version) {
+    const auto is_its = [version](const Task& task) { return task.version == version; };
+    end(static_cast<std::size_t>(std::find_if(tasks_.begin(), tasks_.end(), is_its) - tasks_.begin()), false);
+    begin_start(version);
+    pass(rng_.below(2s));
+    for (std::size_t i = tasks_.size(); i-- > 0;) {
+      if (intent_.is_chosen(tasks_[i].version)) end(i, true);
+    }
+    watch_pause(version, has_hold_);
+    start(version);
+  }
+
+  void begin_start(std::size_t version) {
+    starting_ = next_name(version);
+    stage_.member(starting_, hosts_ + 1);
+    sidecar::GossipPeer& peer = stage_.core->registry()[stage_.core->registry().find(starting_)].peer;
+    peer.is_task = true;
+    peer.alive_since = stage_.now;
+  }
+
+  void watch_pause(std::size_t version, bool may_wait) {
     const Duration length = rng_.below(40s);
     for (Duration waited = kPauseStep; waited < length; waited += kPauseStep) {
       pass(kPauseStep);
-      report(intent_.judge_pause(version, count(), waited, has_hold_ && !crashes));
+      report(intent_.judge_pause(version, count(), waited, may_wait));
     }
     starting_.clear();
-    renews ? announce(tasks_[index]) : start(version);
   }
 
   void toggle_health() {

@@ -266,3 +266,26 @@ def test_the_standby_version_that_served_last_stands_in(scene):
         app.wait_served_by(stand_in)
         with app.clients(stand_in):
             pass
+
+
+@test(seconds=240)
+def test_requests_wait_for_the_previous_version_if_the_new_one_fails_during_its_restart(scene):
+    app = App(scene)
+    app.first("v1")
+    previous = app.switch_to("v2")
+    for version in ("v3", "v4"):
+        new = app.switch_to(version)
+        app.before_start("v2", f"while [ ! -e {scene.path(version)} ]; do sleep 0.2; done")
+        previous.stop()
+        previous.start()
+        time.sleep(2)
+        if version == "v3":
+            new.kill()
+        else:
+            run(app.proxy, f"share {POOL} version=v2 100% version=v4 0% --timeout 5s")
+        time.sleep(0.5)
+        with app.clients("v2"):
+            time.sleep(2)
+            pathlib.Path(scene.path(version)).touch()
+            app.wait_served_by("v2")
+        app.choose("v2")
