@@ -61,6 +61,7 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       stalls_(loop, log) {
   using admin::ApiReply;
   using admin::ApiRequest;
+  queries_.set_silent_sidecars(haproxies_.silent_sidecars());
   handle_membership(api_, gossip, haproxies_);
   api_.handle("/", [](const ApiRequest&, ApiReply reply) { reply.send(200, admin::page(), admin::Content::kPage); });
   api_.handle("/metrics", [this](const ApiRequest&, ApiReply reply) { answer_metrics(reply); });

@@ -53,6 +53,8 @@ class HaproxyDirectory {
   void dismiss(const std::string& sidecar, std::function<void(bool was_known, const std::string& error)> done);
   /// Returns true if gossip shows that the HAProxy of this sidecar may be serving.
   [[nodiscard]] bool is_listed(std::string_view sidecar);
+  /// Returns the record of silent sidecars that all of this member's surveys share.
+  [[nodiscard]] announce::SilentSidecars& silent_sidecars() { return silent_; }
 
   void on_member(const serf::MemberEvent& event, const serf::Member* member);
   void on_query(std::uint64_t ref, Bytes payload);
@@ -86,6 +88,7 @@ class HaproxyDirectory {
   reactor::Loop& loop_;
   GossipDriver& gossip_;
   const bool is_sidecar_;
+  announce::SilentSidecars silent_{is_sidecar_};
   Rng rng_;
   HaproxyStore* store_ = nullptr;
   announce::HaproxyList list_;

@@ -1,5 +1,6 @@
 #include "app/control/query_client.h"
 
+#include <string>
 #include <utility>
 
 #include "reactor/system.h"
@@ -20,8 +21,18 @@ bool QueryClient::start(const announce::DirectQueries::Request& request, Done do
   return true;
 }
 
+bool QueryClient::start_survey(announce::DirectQueries::Request request, Done done) {
+  if (silent_ == nullptr) return start(request, std::move(done));
+  if (silent_->is_passed_over(loop_.now(), request.node)) request.waits = announce::SilentSidecars::kBriefWaits;
+  return start(request, [this, node = std::string(request.node), done = std::move(done)](std::optional<Bytes> answer) {
+    answer ? silent_->on_response(loop_.now(), node) : silent_->on_timeout(loop_.now(), node);
+    done(answer);
+  });
+}
+
 bool QueryClient::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
   if (!queries_.has_given(token)) return false;
+  if (silent_ != nullptr) silent_->forget(from);
   if (queries_.on_response(token, from)) callbacks_.extract(token).mapped()(payload);
   send_due();
   return true;

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "announce/direct_query.h"
+#include "announce/silent_sidecars.h"
 #include "app/gossip/gossip_driver.h"
 #include "reactor/loop.h"
 
@@ -25,6 +26,10 @@ class QueryClient {
 
   /// Returns false if too many queries are pending. Otherwise `done` is called once, after this call has returned.
   [[nodiscard]] bool start(const announce::DirectQueries::Request& request, Done done);
+  /// Does the same for a query that goes to every sidecar, but waits only briefly for one that is silent.
+  [[nodiscard]] bool start_survey(announce::DirectQueries::Request request, Done done);
+  /// Makes start_survey() use `silent`, which must outlive this object.
+  void set_silent_sidecars(announce::SilentSidecars& silent) { silent_ = &silent; }
   /// Handles a response from GossipHandler::on_response. Returns false if this client did not issue the token.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
 
@@ -36,6 +41,7 @@ class QueryClient {
   GossipDriver& gossip_;
   announce::DirectQueries queries_;
   std::map<std::uint64_t, Done> callbacks_;  // The key is the query's token.
+  announce::SilentSidecars* silent_ = nullptr;
   reactor::Timer timer_;
 };
 

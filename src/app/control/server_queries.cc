@@ -212,9 +212,9 @@ void ServersSurvey::begin_each(const std::vector<const serf::Member*>& sidecars,
 void ServersSurvey::request_page(Fetch& fetch) {
   std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
   const Bytes request = announce::encode_servers_request(fetch.offset, memory);
-  const bool started =
-      client_.start({fetch.list.name, fetch.to, announce::kServersQuery, request, kPageWaits, began_ + kSurveyTimeout},
-                    [this, &fetch](std::optional<Bytes> payload) { on_page(fetch, payload); });
+  const bool started = client_.start_survey(
+      {fetch.list.name, fetch.to, announce::kServersQuery, request, kPageWaits, began_ + kSurveyTimeout},
+      [this, &fetch](std::optional<Bytes> payload) { on_page(fetch, payload); });
   if (!started) end_fetch();
 }
 

@@ -110,9 +110,10 @@ bool SharesSurvey::request_part(Fetch& fetch) {
   if (request.offset > 0) request.rule.reset();
   std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
   const Bytes payload = announce::encode(request, memory);
-  const bool has_begun = loop_.now() < deadline_ &&
-                         client_.start({fetch.node, fetch.to, announce::kSharesQuery, payload, kPartWaits, deadline_},
-                                       [this, &fetch](std::optional<Bytes> answer) { on_part(fetch, answer); });
+  const bool has_begun =
+      loop_.now() < deadline_ &&
+      client_.start_survey({fetch.node, fetch.to, announce::kSharesQuery, payload, kPartWaits, deadline_},
+                           [this, &fetch](std::optional<Bytes> answer) { on_part(fetch, answer); });
   if (!has_begun) fail(fetch.node, "timed out before it was queried; try again");
   return has_begun;
 }

@@ -54,6 +54,7 @@ ShareService::ShareService(reactor::Loop& loop, const config::Config& config, Lo
                  [this](const share::VersionedRule& rule, std::string_view from) { merge(rule, from); }),
       copies_(loop, gossip, queries_, rules_),
       responder_(loop, gossip, [this](std::string_view backend) { return own_report(backend); }) {
+  queries_.set_silent_sidecars(haproxies.silent_sidecars());
   api.handle("/v1/shares", [this](const admin::ApiRequest&, admin::ApiReply reply) {
     admin::SidecarShares own = own_shares({});
     for (admin::BackendShares& each : own.backends) each.rollout = rollouts_.find(loop_.now(), each.backend);
