@@ -59,9 +59,12 @@ EtcdRuleStore::EtcdRuleStore(reactor::Loop& loop, const config::Config& config, 
 void EtcdRuleStore::ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) {
   etcd::Survey::Options options{std::string(kSharesQuestion).append(backend), std::nullopt};
   if (rule != nullptr) options.rule = *rule;
-  begin(std::move(options), [this, sets_rule = rule != nullptr, done = std::move(done)](const auto& found) {
-    done(shares_of(found, sets_rule));
-  });
+  begin(std::move(options),
+        [this, name = std::string(backend), sets_rule = rule != nullptr, done = std::move(done)](const auto& found) {
+          Result result = shares_of(found, sets_rule);
+          if (result.error.empty()) awaited_.on_survey(loop_.now(), name, sets_rule, result.sidecars);
+          done(std::move(result));
+        });
 }
 
 void EtcdRuleStore::ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) {
@@ -135,7 +138,7 @@ void EtcdRuleStore::list_haproxies(std::string dismissed, HaproxyStore::Done don
   const auto fail = [&done](std::string_view why) { done({{}, kNotAskedThroughEtcd + std::string(why)}, false); };
   if (lookups_.size() == kRoundsMax) return fail("too many commands at once; try again");
   if (config_.gossip.enabled && !link_.is_up() && !link_.trouble().empty()) return fail(link_.trouble());
-  Lookup& added = lookups_.emplace_back(Lookup{nullptr, std::move(done)});
+  Lookup& added = lookups_.emplace_back(Lookup{nullptr, std::move(done), awaited_.dismiss(dismissed)});
   added.lookup = std::make_unique<etcd::HaproxyLookup>(keys_, std::move(dismissed), link_.calls(), loop_.now());
   timer_.at(loop_.now());
 }
@@ -155,7 +158,8 @@ void EtcdRuleStore::settle_lookups() {
       const std::string name = plain_text(haproxy.sidecar);
       if (out.error.empty() && out.find(name) == nullptr) out.listed.push_back({name, haproxy.is_absent});
     }
-    ended.done(std::move(out), found.has_dismissed);
+    if (out.error.empty()) awaited_.on_haproxies(out);
+    ended.done(std::move(out), found.has_dismissed || ended.was_awaited);
   }
 }
 

@@ -4,6 +4,7 @@ import os
 import pathlib
 import signal
 import subprocess
+import time
 
 from rig import (POOL, PROGRAMS, PYTHON, SHOAL, check, etcd, hold_true, http_get, merged, own_run_directory, test,
                  wait_until)
@@ -32,8 +33,8 @@ MOVES = {"worker": {"command": [PYTHON, "-c", ANY_PORT], "socket": "reserve"}}
 class Site:
     """Runs two HAProxies, the sidecars `first` and `second`, and a task `old` of version v1."""
 
-    def __init__(self, scene, by_etcd=False, old=None):
-        self.scene, self.first = scene, None
+    def __init__(self, scene, by_etcd=False, old=None, profile="local"):
+        self.scene, self.first, self.profile = scene, None, profile
         self.etcd = etcd.Cluster(scene) if by_etcd else None
         self.haproxies = [scene.haproxy(name=name) for name in ("haproxy-1", "haproxy-2")]
         self.first = self.sidecar(0, "first")
@@ -44,7 +45,7 @@ class Site:
     def settings(self, seed):
         if self.etcd:
             return merged(self.etcd.settings(), {"log": {"level": "info"}})
-        return {"gossip": {"join": [seed.gossip] if seed else []}, "log": {"level": "info"}}
+        return {"gossip": {"join": [seed.gossip] if seed else [], "profile": self.profile}, "log": {"level": "info"}}
 
     def sidecar(self, number, name, seed=None):
         return self.scene.sidecar(self.haproxies[number], name, more=self.settings(seed or self.first))
@@ -152,8 +153,38 @@ def test_a_rollback_acts_where_it_can_and_names_the_absent_sidecar(scene):
 
 
 @test(seconds=120)
+def test_a_rollback_waits_only_once_for_a_sidecar_that_has_just_crashed(scene):
+    site = Site(scene, profile="lan")  # With this profile, gossip takes several seconds to notice the crash.
+    run(site.first, f"share {POOL} version=v1 100%")
+    site.task("new", "v2").start()
+    site.wait_for_both(2)
+    run(site.first, f"share {POOL} version=v2 100%")
+    site.second.kill()
+    began = time.monotonic()
+    command = begin(site.first, "deploy", POOL, "--rollback")
+    wait_until(lambda: site.who(0) == "old", 30, "the rollback", every=0.05)
+    # One question to the silent sidecar takes 2 s to time out, and three take more than 7 s.
+    check(time.monotonic() - began < 5, f"the rollback has acted after {time.monotonic() - began:.1f} s")
+    end(command, 1, ["second"])
+
+
+@test(seconds=120)
 def test_a_rollback_with_etcd_alone_acts_where_it_can_and_names_the_absent_sidecar(scene):
     rolls_back_where_it_can(Site(scene, by_etcd=True))
+
+
+@test(seconds=120)
+def test_a_rule_with_etcd_alone_names_a_frozen_older_sidecar_after_its_lease_has_ended(scene):
+    site = Site(scene, by_etcd=True)
+    site.second.signal(signal.SIGSTOP)
+    try:
+        for key, name in site.etcd.get(f"_shoal:{etcd.PREFIX}:haproxy/").items():
+            if name == "second":
+                site.etcd.delete(key)  # An older sidecar does not write this key.
+        run(site.first, f"share {POOL} version=v1 100% --timeout 15s", 1, ["second", "its lease in etcd has expired"])
+    finally:
+        site.second.signal(signal.SIGCONT)
+    run(site.first, f"share {POOL} version=v1 100%")
 
 
 @test(seconds=120)
