@@ -553,7 +553,7 @@ TEST_CASE("only a member that is here may announce; depart may come in any statu
   serve(t);
   t.member("t", 1, MemberStatus::kFailed);
   t.announce("t", web(2));
-  CHECK(t.take() == "2: retry");
+  CHECK(t.take() == "push/pull 10.0.0.1:7947, 2: retry");
   CHECK(t.last_reason.find("as alive") != std::string::npos);
   t.departs("t", depart(3));
   t.standing("t", out(0));
