@@ -232,8 +232,8 @@ void Core::expire_suspicions() {
   }
 }
 
-/// A leave names no run, so it may be that of a new member's predecessor. Nobody gossips to a member that has left, so a
-/// living one would hear of the leave only in its next push/pull. We therefore send it the message, which it can refute.
+/// A leave names no run, so it may be that of a new member's predecessor. Nobody gossips to a member that has left, so
+/// a living one would hear of the leave only in its next push/pull. We therefore send it the message to refute.
 void Core::challenge_leave(const Record& record, Bytes message) {
   const bool is_new = now_ - record.state_change <= options_.timing.gossip_to_the_dead;
   if (is_new && record.destination().id != kNoId && !leaving() && !options_.is_observer)

@@ -77,8 +77,8 @@ def test_late_news_of_an_earlier_runs_leave_does_not_mislead_a_plain_sidecar(sce
 def test_a_task_and_its_proxy_restart_in_any_order(scene):
     proxy, web, api = two_services(scene)
     load = RoutedLoad([proxy.client], {API: "api"}, threads=2, seconds=900)
-    steps = {"end": lambda: end_shoal(proxy), "start": lambda: proxy.start(wait=False), "task": lambda: web.start(False),
-             "replace": lambda: start_beside(proxy, "--replace").wait(20)}
+    steps = {"end": lambda: end_shoal(proxy), "start": lambda: proxy.start(wait=False),
+             "task": lambda: web.start(wait=False), "replace": lambda: start_beside(proxy, "--replace").wait(20)}
     orders = ["task end start", "end task start", "end start task", "task replace", "replace task"]
     endings = [signal.SIGTERM, signal.SIGQUIT, signal.SIGKILL] if IS_SOAK else [signal.SIGTERM]
     for ending, offset, order in itertools.product(endings, OFFSETS, orders):
