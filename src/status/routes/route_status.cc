@@ -31,18 +31,27 @@ std::map<std::string_view, std::uint32_t> count_routed_tasks(const sidecar::Core
   return out;
 }
 
+struct RouteRotation {
+  admin::RouteState state = admin::RouteState::kHeld;
+  // True if one of the servers belongs to a task that has not said that it stops. The router may not know that task, as
+  // when the proxy has restarted and cannot reach it by gossip.
+  bool has_staying_task = false;
+};
+
 /// Returns a state for each backend in which a server managed by shoal gets requests. The state is kHeld if all such
 /// servers stay in rotation only because too few would remain, and kActive otherwise. While the sidecar cannot query
 /// HAProxy, as during a reload, each server's last known state is used.
-std::map<std::string_view, admin::RouteState> backends_in_rotation(const sidecar::Core& core) {
-  std::map<std::string_view, admin::RouteState> out;
+std::map<std::string_view, RouteRotation> backends_in_rotation(const sidecar::Core& core) {
+  std::map<std::string_view, RouteRotation> out;
   core.each_server([&](const sidecar::ServerView& server) {
     const sidecar::Visibility visibility = core.instance(server.proxy).status().visibility();
     if (visibility == sidecar::Visibility::kGone) return;
     if (!(visibility == sidecar::Visibility::kRead ? server.row->gets_requests() : server.row->was_in_rotation()))
       return;
-    admin::RouteState& state = out.try_emplace(server.pool, admin::RouteState::kHeld).first->second;
-    if (!server.held) state = admin::RouteState::kActive;
+    RouteRotation& rotation = out[server.pool];
+    if (!server.held) rotation.state = admin::RouteState::kActive;
+    if (server.fact != sidecar::Registry::kNone && !core.registry()[server.fact].departs())
+      rotation.has_staying_task = true;
   });
   return out;
 }
@@ -111,8 +120,9 @@ admin::RouteList RouteReport::list(const route::Routes& fixed,
     const auto there = published.find(route);
     const std::uint32_t tasks = admitted[target.backend];
     const auto served = in_rotation.find(target.backend);
-    auto state = served == in_rotation.end() ? admin::RouteState::kUnavailable : served->second;
-    if (tasks == 0) state = admin::RouteState::kEmpty;
+    auto state = served == in_rotation.end() ? admin::RouteState::kUnavailable : served->second.state;
+    if (tasks == 0 && (served == in_rotation.end() || !served->second.has_staying_task))
+      state = admin::RouteState::kEmpty;
     // A backend defined in the settings is assumed to work if it has no tasks at all, or if it has a static server.
     // Otherwise its state depends on its tasks.
     if (own_backends.contains(target.backend) &&
