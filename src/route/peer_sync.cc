@@ -12,6 +12,8 @@ namespace {
 // a proxy, its first request to us triggers an immediate poll.
 constexpr Duration kWithoutRoutesInterval = 60s;
 
+static_assert(RouteTable::kLineMax <= Page::kSizeMax);
+
 }  // namespace
 
 void PeerSync::on_sidecar(Instant now, std::string_view node, bool is_alive) {

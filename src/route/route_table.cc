@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/words.h"
+#include "route/percent.h"
 
 namespace shoal::route {
 namespace {
@@ -18,6 +19,19 @@ bool take_time(std::string_view& text, std::int64_t& out) {
   return error == std::errc() && end == word.data() + word.size() && out >= 0 && out < kTimeMax;
 }
 
+std::string origin_word(const Origin& origin) {
+  if (origin.version.empty()) return {};
+  return " +" + percent_encoded(origin.version) + "," + std::to_string(origin.revision) +
+         (origin.is_takeover ? ",t" : ",");
+}
+
+Origin parse_origin(std::string_view word) {
+  Origin out{percent_decoded(take_until(word, ',')).value_or("")};
+  std::string_view revision = take_until(word, ',');
+  out.is_takeover = word.starts_with('t');
+  return !out.version.empty() && take_time(revision, out.revision) ? out : Origin();
+}
+
 }  // namespace
 
 std::int64_t Entry::next_version() const { return std::min(version + 1, kTimeMax - 1); }
@@ -26,7 +40,10 @@ bool Entry::is_newer_than(const Entry& other) const {
   // If the versions are equal, the entry with the earlier since_ms wins, so since_ms is swapped between the tuples.
   const auto ours = std::tie(version, other.since_ms, target.backend);
   const auto theirs = std::tie(other.version, since_ms, other.target.backend);
-  return ours == theirs ? target.options.outranks(other.target.options) : ours > theirs;
+  if (ours != theirs) return ours > theirs;
+  if (target.options != other.target.options) return target.options.outranks(other.target.options);
+  // An earlier release passes an entry on without its origin.
+  return origin_word(origin) > origin_word(other.origin);
 }
 
 std::string maintenance_key(std::string_view backend) { return ":" + std::string(backend); }
@@ -39,7 +56,7 @@ std::string to_text(const Entry& entry) {
   std::string out(entry.is_removed() ? kRemovedWord : entry.target.backend);
   out.append(" ").append(std::to_string(entry.since_ms)).append(" ").append(std::to_string(entry.version));
   if (const std::string& options = entry.target.options.text(); !options.empty()) out.append(" ").append(options);
-  return out;
+  return out.append(origin_word(entry.origin));
 }
 
 std::optional<Entry> parse_entry(std::string_view text) {
@@ -51,7 +68,11 @@ std::optional<Entry> parse_entry(std::string_view text) {
   const bool strips_prefix = Options::from_text(text).strips_prefix();
   std::string pairs;
   for (std::string_view word; !(word = take_word(text)).empty();) {
-    if (word.find('=') != std::string_view::npos) pairs.append(word).append(" ");
+    if (word.find('=') != std::string_view::npos) {
+      pairs.append(word).append(" ");
+    } else if (word.starts_with('+')) {
+      entry.origin = parse_origin(word.substr(1));
+    }
   }
   entry.target = {std::string(backend), Options(strips_prefix, pairs)};
   return entry;
@@ -82,7 +103,10 @@ bool RouteTable::put(std::string_view route, const Entry& entry) {
   }
   // Copy the arguments first, because they may point into the row that is erased below.
   Rows::value_type row(route, Row{entry, ++changes_});
+  Origin& origin = row.second.entry.origin;
+  if (!origin.version.empty() && entry_line(route, entry).size() > kLineMax) origin = {};
   if (known != rows_.end()) erase(known);
+  if (!origin.version.empty()) with_origin_.insert(row.first);
   const Rows::value_type& added = *rows_.insert(std::move(row)).first;
   by_change_.emplace(changes_, &added);
   if (added.second.entry.is_removed()) {
@@ -101,6 +125,7 @@ void RouteTable::erase(Rows::iterator row) {
   } else if (--owners_[entry.target.backend] == 0) {
     owners_.erase(entry.target.backend);
   }
+  with_origin_.erase(row->first);
   by_change_.erase(row->second.change);
   rows_.erase(row);
 }

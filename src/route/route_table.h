@@ -16,11 +16,22 @@
 
 namespace shoal::route {
 
+/// An Origin records which version of a service (choice.h) has added a route, so that any proxy can take the route back
+/// after a rollback. It is dropped once that version has been replaced in good order.
+struct Origin {
+  std::string version{};  // This is empty if the route has no origin.
+  // This is the Choice::revision under which the route was added, or 0 if the version has merely stood in.
+  std::int64_t revision = 0;
+  bool is_takeover = false;  // True if the route belonged to another backend before.
+  friend bool operator==(const Origin&, const Origin&) = default;
+};
+
 struct Entry {
   Target target;
   std::int64_t since_ms = 0;  // This is the Unix time at which the backend got the route.
   // This is the Unix time of the last change in ms, raised if necessary to exceed the route's earlier versions.
   std::int64_t version = 0;
+  Origin origin{};
 
   [[nodiscard]] bool is_removed() const { return target.backend.empty(); }
   /// Returns version + 1, capped at the largest value that parse_entry() accepts. Other proxies would treat an entry
@@ -38,6 +49,7 @@ struct Entry {
 [[nodiscard]] bool is_table_key(std::string_view key);
 
 /// Serializes an entry as "BACKEND SINCE VERSION", followed by the options. BACKEND is "(removed)" for a tombstone.
+/// An origin comes last, as in "+version%3Dv2,REVISION,". That word has no equals sign, so earlier releases skip it.
 [[nodiscard]] std::string to_text(const Entry& entry);
 /// Parses the output of to_text(). Ignores trailing tokens that are not options.
 [[nodiscard]] std::optional<Entry> parse_entry(std::string_view text);
@@ -52,6 +64,8 @@ class RouteTable {
   static constexpr std::size_t kLiveMax = 2 * kRoutesMax;
   static constexpr std::size_t kOwnersMax = 2 * kBackendsMax;
   static constexpr std::size_t kRemovedMax = kRoutesMax;  // Above this number of tombstones, the oldest is dropped.
+  // An entry loses its origin if its entry_line() would be longer than this, and so would not fit into a Page.
+  static constexpr std::size_t kLineMax = 600;
 
   struct Row {
     Entry entry;
@@ -70,6 +84,7 @@ class RouteTable {
   [[nodiscard]] std::size_t live() const { return rows_.size() - removed_.size(); }
   [[nodiscard]] std::size_t owners() const { return owners_.size(); }
   [[nodiscard]] bool is_owner(std::string_view backend) const { return owners_.contains(backend); }
+  [[nodiscard]] const std::set<std::string>& routes_with_origin() const { return with_origin_; }
 
  private:
   void erase(Rows::iterator row);
@@ -78,6 +93,7 @@ class RouteTable {
   std::map<std::uint64_t, const Rows::value_type*> by_change_;
   std::set<std::pair<std::int64_t, std::string>> removed_;  // Holds each tombstone's version and route.
   std::map<std::string, std::size_t, std::less<>> owners_;  // Counts the routes of each backend.
+  std::set<std::string> with_origin_;
   std::uint64_t changes_ = 0;
 };
 

@@ -129,7 +129,7 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
   if (verdict.is_admitted && task.declaration.is_protected()) {
     verdict.protected_from = was_counted ? claimant.verdict.protected_from : demands_.first_change(demand_of(task));
   }
-  note_added_routes(claimant, verdict);
+  if (claimant.verdict.deferred != verdict.deferred) ++rule_changes_;
   if (verdict.waits || verdict.has_pending_options || !verdict.refusal.empty() || !verdict.deferred.empty()) {
     unsettled_.insert(id);
   } else {
@@ -150,7 +150,7 @@ bool Router::is_claimed(std::string_view route, const Backend& backend) const {
 }
 
 bool Router::upholds(const Claimant& claimant, std::string_view route) const {
-  return grants(claimant.verdict, route) && (claimant.task.role != Role::kRolledBack || may_get_requests(claimant));
+  return claimant.task.role == Role::kRolledBack ? needs(claimant, route) : grants(claimant.verdict, route);
 }
 
 bool Router::is_left_over(std::string_view route) const {
@@ -268,7 +268,7 @@ bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, co
   // Keep since_ms, the time at which the backend got the route. If that time advanced, the other proxies would see a
   // later, competing claim and restore their own entry.
   const std::int64_t version = std::max(now_ms, entry->next_version());
-  table_.put(route, {target_for(route, task.backend, wanted), entry->since_ms, version});
+  table_.put(route, {target_for(route, task.backend, wanted), entry->since_ms, version, entry->origin});
   has_news_ = true;
   return true;
 }
@@ -348,8 +348,7 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
     }
     const bool takes_it =
         claim.outcome == Outcome::kFree && (task.is_ready || is_essential) && !is_barred && !is_deferred;
-    if (takes_it) write(now_ms, claimed.route, target_of(claimed));
-    if (takes_it) note_added_route(claimed.route, task);
+    if (takes_it) write(now_ms, claimed.route, target_of(claimed), origin_for(claimed.route, task, is_routed));
     if (takes_it || claim.outcome == Outcome::kHeld) {
       out.granted.push_back(claimed.route);
       if (!is_barred && !settle_options(now_ms, claimed, task)) out.has_pending_options = true;
@@ -374,10 +373,10 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
   return out;
 }
 
-void Router::write(std::int64_t now_ms, std::string_view route, const Target& target) {
+void Router::write(std::int64_t now_ms, std::string_view route, const Target& target, const Origin& origin) {
   const Entry* const before = table_.find(route);
   const std::int64_t version = std::max(now_ms, before == nullptr ? 0 : before->next_version());
-  table_.put(route, {target, version, version});
+  table_.put(route, {target, version, version, origin});
   has_news_ = true;
 }
 
@@ -390,9 +389,11 @@ void Router::merge(std::int64_t now_ms, std::string_view route, const Entry& the
   // advance since_ms, and a competing backend could then appear to have been first.
   if (is_owned && ours->since_ms < theirs.since_ms) {
     const auto owner = backends_.find(ours->target.backend);
+    // A task on standby does not defend a route that the peer may have taken back from its version.
+    const bool is_taken_back = theirs.is_removed() && !ours->origin.version.empty();
     if (owner != backends_.end() && owner->second.has_tasks_since_ms < theirs.since_ms &&
-        is_claimed(route, owner->second)) {
-      table_.put(route, {ours->target, ours->since_ms, theirs.next_version()});
+        (is_taken_back ? is_needed(route, owner->second) : is_claimed(route, owner->second))) {
+      table_.put(route, {ours->target, ours->since_ms, theirs.next_version(), ours->origin});
       return;
     }
   }
@@ -407,6 +408,7 @@ std::string Router::remove_route(std::int64_t now_ms, std::string_view route) {
   std::string reason = objection_to_removal(route).reason;
   if (!reason.empty()) return reason;
   write(now_ms, route, {});
+  must_review_all_ = true;  // A rolled-back task may have held the route.
   retire_all_demands();
   return {};
 }
@@ -466,12 +468,13 @@ Router::Objection Router::objection_to_removal(std::string_view route) const {
   return {};
 }
 
-std::string Router::heir_of(std::string_view route, const Entry& entry) const {
+std::string Router::heir_of(std::string_view route, const Entry& entry, std::int64_t since_ms) const {
   if (!entry.target.options.is_protected()) return {};
   const Routes before = in_force();
   for (const auto& [other, target] : in_force_without(route)) {
     const auto was = before.find(other);
     if (was == before.end() || (tasks_of(target.backend) == 0 && !rules_.fixed.contains(other))) continue;
+    if (const Entry* const own = table_.find(other); own != nullptr && own->since_ms < since_ms) continue;
     const auto is_claimed_or_fixed = [&, &other = other, &target = target] {
       return rules_.fixed.contains(other) || is_claimed(other, backends_.find(target.backend)->second);
     };

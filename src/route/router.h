@@ -17,7 +17,8 @@
 // Protections and limits do not wait for the old tasks. The strictest value applies at once (see demands.h).
 //
 // If the backend has a rule, all of that holds only for the tasks of the chosen versions (choice.h). A task on standby
-// changes no option, and gets its new routes only when its version is chosen.
+// changes no option, and gets its new routes only when its version is chosen. A rollback takes those routes back
+// (router_additions.cc).
 //
 // During a network partition, two proxies may grant one route to different backends. Afterwards the newer entry
 // normally wins. But if a proxy knows that the earlier owner had tasks the whole time, it reissues the earlier entry
@@ -130,8 +131,8 @@ class Router {
 
   /// Returns, for each backend that needs follow(), the versions about which its Choice must tell.
   [[nodiscard]] std::map<std::string, Choice::Versions, std::less<>> versions() const;
-  /// Lets the demands of versions that are not chosen end, and takes back the routes that they have cut out of their
-  /// backend's other routes. REQUIRES: the roles of the backend's tasks agree with `choice`.
+  /// Lets the demands of versions that are not chosen end, and takes back the routes that a rolled-back version has
+  /// added. REQUIRES: the roles of the backend's tasks agree with `choice`.
   void follow(std::int64_t now_ms, const std::string& backend, const Choice& choice);
   /// Lifts the protections that are ending. REQUIRES: no task that needs one of them can get a request.
   void end_demands(std::string_view backend);
@@ -142,6 +143,17 @@ class Router {
   [[nodiscard]] std::string route_below(const std::string& route) const;
   /// Returns the routes that ready tasks on standby will get when their version is chosen.
   [[nodiscard]] std::set<std::string> deferred_routes() const;
+  /// Returns the routes that this proxy has taken back from the backend under this revision of its rule.
+  [[nodiscard]] std::vector<std::string> taken_back(std::string_view backend, std::uint64_t revision) const;
+  /// A Stray is a route whose requests go to tasks that do not claim it, because no task that may serve does.
+  struct Stray {
+    std::string route;
+    std::string backend;
+    bool is_rolled_back = false;  // True if a rolled-back version has added the route, or still claims it.
+    bool is_disputed = false;     // True if this proxy has taken the route back, and another proxy has restored it.
+  };
+  /// Returns the strays of the backend, or of all backends if the name is empty.
+  [[nodiscard]] std::vector<Stray> strays(std::string_view backend) const;
 
   /// Re-evaluates the claims whose outcome may have changed. Returns the tasks whose verdict did change.
   [[nodiscard]] std::vector<TaskId> review(std::int64_t now_ms);
@@ -183,11 +195,12 @@ class Router {
     std::optional<Task> counted{};
     std::string signature{};  // This is the protection_signature() of `claims`.
   };
-  /// An Addition records which version has brought a route, so that a rollback can take it back.
-  struct Addition {
+  /// A Retraction records what this proxy has done about a route whose version was given up.
+  struct Retraction {
     std::string backend;
-    std::string version;
-    bool was_chosen = false;
+    std::int64_t since_ms = 0;   // This is Entry::since_ms. It tells the route from a later one with the same name.
+    std::uint64_t revision = 0;  // This is Choice::revision.
+    bool is_done = false;        // False if the route could not be removed safely.
   };
   /// An OptionDispute tracks a route whose current options differ from those that one of its tasks declares.
   struct OptionDispute {
@@ -244,9 +257,10 @@ class Router {
   [[nodiscard]] Options options_in_force(const std::string& route, const Target& target, bool is_fixed,
                                          const DemandIndex& demands) const;
   [[nodiscard]] Routes in_force_without(std::string_view removed) const;
-  /// Returns a route in use that would lose a protection if `route` were removed, or an empty string.
-  [[nodiscard]] std::string heir_of(std::string_view route, const Entry& entry) const;
-  void write(std::int64_t now_ms, std::string_view route, const Target& target);
+  /// Returns a route in use that would lose a protection if `route` were removed, or an empty string. Routes that
+  /// are older than `since_ms` do not count.
+  [[nodiscard]] std::string heir_of(std::string_view route, const Entry& entry, std::int64_t since_ms = 0) const;
+  void write(std::int64_t now_ms, std::string_view route, const Target& target, const Origin& origin = {});
 
   // The next methods are in router_versions.cc.
   [[nodiscard]] static Demands::Saved demand_of(const Task& task);
@@ -254,14 +268,19 @@ class Router {
   void carry_demand_over(const Task& before, const Task& task);
   /// Returns true if the task is in use, or if its protection applies so that a client with a cookie can reach it.
   [[nodiscard]] bool may_get_requests(const Claimant& claimant) const;
+  /// Returns true if the task holds the route, and either is in use or would lose a protection without the route.
+  [[nodiscard]] bool needs(const Claimant& claimant, std::string_view route) const;
   /// Returns true if the task must leave a free route alone for now.
   [[nodiscard]] bool defers(const Claimant& claimant, bool is_essential, bool is_routed) const;
-  void note_added_routes(const Claimant& claimant, const Grant& verdict);
-  void note_added_route(const std::string& route, const Task& task);
-  /// Removes the route if the version that added it is given up, and its requests then stay in the same backend.
-  /// Returns true if the addition can be forgotten.
-  [[nodiscard]] bool settle_addition(std::int64_t now_ms, const std::string& route, Addition& addition,
-                                     const Backend& backend, const Choice& choice);
+
+  // The next methods are in router_additions.cc.
+  /// Returns the origin that a free route gets if the task takes it. `is_routed` is true if its backend has a route.
+  [[nodiscard]] Origin origin_for(const std::string& route, const Task& task, bool is_routed) const;
+  [[nodiscard]] bool is_needed(std::string_view route, const Backend& backend) const;
+  /// Removes the route if the version that added it is given up, or drops its origin if the route is there to stay.
+  void settle_addition(std::int64_t now_ms, const std::string& route, const Backend& backend, const Choice& choice);
+  /// Returns true if the route's requests would go where they went before it was added, and no other route needs it.
+  [[nodiscard]] bool can_take_back(const std::string& route, const Entry& entry) const;
 
   Rules rules_;
   BackendLines lines_;
@@ -274,8 +293,8 @@ class Router {
   std::set<TaskId> unsettled_;  // These tasks have a refused or undecided claim, or options that are not applied yet.
   // Records, for each backend, when a peer last reported it as the owner of a route.
   std::map<std::string, std::int64_t, std::less<>> new_owners_ms_;
-  std::map<std::string, Addition> added_;  // The key is the route.
-  std::uint64_t rule_changes_ = 0;         // This counts the changes of rules_ and demands_.
+  std::map<std::string, Retraction> retractions_;  // The key is the route.
+  std::uint64_t rule_changes_ = 0;                 // This counts the changes of rules_ and demands_.
   bool has_news_ = false;
   bool must_review_all_ = false;
 };

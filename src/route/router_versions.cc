@@ -1,6 +1,5 @@
 // Implements the part of Router that follows the operator's choice between the versions of a service (choice.h).
 #include <algorithm>
-#include <iterator>
 
 #include "route/router.h"
 
@@ -36,18 +35,15 @@ bool Router::defers(const Claimant& claimant, bool is_essential, bool is_routed)
   return !is_essential || !may_get_requests(claimant);
 }
 
-void Router::note_added_routes(const Claimant& claimant, const Grant& verdict) {
-  if (claimant.verdict.deferred != verdict.deferred) ++rule_changes_;
-  // Another proxy may have been the first to add a route for which the task was waiting.
-  for (const std::string& route : claimant.verdict.deferred) {
-    const bool is_granted = std::find(verdict.granted.begin(), verdict.granted.end(), route) != verdict.granted.end();
-    if (is_granted && !added_.contains(route)) note_added_route(route, claimant.task);
-  }
-}
-
-void Router::note_added_route(const std::string& route, const Task& task) {
-  // Only a version that has merely stood in loses the route without a rollback.
-  if (!task.version.empty()) added_[route] = {task.backend, task.version, task.role != Role::kStandIn};
+bool Router::needs(const Claimant& claimant, std::string_view route) const {
+  const std::vector<std::string>& granted = claimant.verdict.granted;
+  if (std::find(granted.begin(), granted.end(), route) == granted.end()) return false;
+  if (may_serve(claimant.task.role) || claimant.task.role == Role::kUndecided) return true;
+  const auto protects = [&](const ClaimedRoute& one) {
+    return one.route == route && has_own_protection(one, claimant.claims);
+  };
+  return may_get_requests(claimant) &&
+         std::any_of(claimant.claims.routes.begin(), claimant.claims.routes.end(), protects);
 }
 
 std::set<std::string> Router::deferred_routes() const {
@@ -73,7 +69,10 @@ std::optional<std::uint64_t> Router::protected_from(TaskId id) const {
 std::map<std::string, Choice::Versions, std::less<>> Router::versions() const {
   std::map<std::string, Choice::Versions, std::less<>> out;
   for (const Demands::Saved& demand : demands_.saved()) out[demand.backend].insert(demand.version);
-  for (const auto& [route, addition] : added_) out[addition.backend].insert(addition.version);
+  for (const std::string& route : table_.routes_with_origin()) {
+    const Entry& entry = *table_.find(route);
+    out[entry.target.backend].insert(entry.origin.version);
+  }
   return out;
 }
 
@@ -90,46 +89,19 @@ void Router::follow(std::int64_t now_ms, const std::string& backend, const Choic
   }
   if (demands_.follow(backend, choice, tasks)) ++rule_changes_;
   if (tasks.ready.empty() || demands_.has_ending(backend)) return;
-  for (auto row = added_.begin(); row != added_.end();) {
-    const bool is_settled =
-        row->second.backend == backend && settle_addition(now_ms, row->first, row->second, known->second, choice);
-    row = is_settled ? added_.erase(row) : std::next(row);
+  std::vector<std::string> added;
+  for (const std::string& route : table_.routes_with_origin()) {
+    if (table_.find(route)->target.backend == backend) added.push_back(route);
+  }
+  // A route may have to wait for a wider one, so repeat until nothing changes.
+  for (std::uint64_t seen = 0; std::exchange(seen, table_.changes()) != table_.changes();) {
+    for (const std::string& route : added) settle_addition(now_ms, route, known->second, choice);
   }
 }
 
 void Router::end_demands(std::string_view backend) {
   demands_.end(backend);
   ++rule_changes_;
-}
-
-bool Router::settle_addition(std::int64_t now_ms, const std::string& route, Addition& addition, const Backend& backend,
-                             const Choice& choice) {
-  const Entry* const entry = table_.find(route);
-  if (entry == nullptr || entry->target.backend != addition.backend) return true;
-  bool is_needed = choice.chosen.contains(addition.version);
-  for (const TaskId id : backend.tasks) {
-    const Claimant& claimant = tasks_.find(id)->second;
-    const std::vector<std::string>& granted = claimant.verdict.granted;
-    if (std::find(granted.begin(), granted.end(), route) == granted.end()) continue;
-    if (claimant.task.role == Role::kChosen && claimant.task.version != addition.version) return true;
-    is_needed = is_needed || may_get_requests(claimant);
-  }
-  addition.was_chosen = addition.was_chosen || choice.chosen.contains(addition.version);
-  if (is_needed) return false;
-  // A version that was replaced in good order leaves its routes behind, as every task does.
-  if (addition.was_chosen && !choice.rolled_back.contains(addition.version)) return true;
-  const std::vector<Demands::Saved> kept = demands_.kept();
-  const auto is_its = [&](const Demands::Saved& one) {
-    return one.backend == addition.backend && one.version == addition.version;
-  };
-  // The share may also have ended by itself, which must not take a protected route away.
-  if (std::any_of(kept.begin(), kept.end(), is_its)) return false;
-  const std::string wider = route_below(route);
-  if (wider.empty()) return true;
-  const auto fixed = rules_.fixed.find(wider);
-  const Target& below = fixed != rules_.fixed.end() ? fixed->second : table_.find(wider)->target;
-  if (below.backend == addition.backend) write(now_ms, route, {});
-  return true;
 }
 
 std::string Router::route_below(const std::string& route) const {

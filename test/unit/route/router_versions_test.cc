@@ -44,6 +44,17 @@ struct Site {
     router.end_demands("web");
     follow();
   }
+  void add_other(const std::string& route) { router.set_task(++now_ms, 9, {"other", {route, {}}, true}); }
+  /// Deploys a second version with these routes. Both versions have the options `shared`.
+  void switch_to(const std::string& routes, const std::string& shared = "", const std::string& own = "") {
+    claim(1, Role::kChosen, "a.com", shared);
+    claim(2, Role::kStandby, routes, shared + own);
+    choose(2);
+  }
+  void roll_back() {
+    choose(1, Role::kRolledBack);
+    close_servers();
+  }
   void restart() {
     const MapFile saved = parse_map_file(map_file_text({}, router.table(), router.demands())).value();
     CHECK(saved.demands == router.demands().saved());
@@ -123,7 +134,7 @@ TEST_CASE_FIXTURE(Site, "A rollback works in the proxy's first minute") {
   CHECK(options().empty());
 }
 
-TEST_CASE_FIXTURE(Site, "A rollback takes back a new route only if its requests stay in the backend") {
+TEST_CASE_FIXTURE(Site, "A rollback takes back the new routes once their servers are closed") {
   claim(1, Role::kChosen, "a.com", "");
   CHECK(claim(2, Role::kStandby, "a.com a.com/admin b.com", "2.auth=a").deferred.size() == 2);
   CHECK(router.in_force().size() == 1);
@@ -133,7 +144,77 @@ TEST_CASE_FIXTURE(Site, "A rollback takes back a new route only if its requests 
   CHECK(router.in_force().contains("a.com/admin"));
   close_servers();
   CHECK(!router.in_force().contains("a.com/admin"));
+  CHECK(!router.in_force().contains("b.com"));
+  CHECK(router.taken_back("web", choice.revision).size() == 2);
+}
+
+TEST_CASE_FIXTURE(Site, "A rollback after a restart returns a route to its service, although the new task still runs") {
+  add_other("o.com");
+  switch_to("a.com o.com/api", "auth=a");
+  restart();
+  claim(1, Role::kStandby, "a.com", "auth=a");
+  claim(2, Role::kChosen, "a.com o.com/api", "auth=a");
+  roll_back();
+  CHECK(!router.in_force().contains("o.com/api"));
+  CHECK(router.verdict(2)->deferred.size() == 1);
+  CHECK(router.strays({}).empty());
+}
+
+TEST_CASE_FIXTURE(Site, "A rollback keeps and reports a route that it cannot remove safely") {
+  SUBCASE("another service has got a wider route since") {
+    switch_to("a.com o.com/api");
+    add_other("o.com");
+  }
+  SUBCASE("the route has belonged to another service") {
+    add_other("o.com/api");
+    router.remove_task(9);
+    switch_to("a.com o.com/api");
+  }
+  SUBCASE("a later route inherits its protection") {
+    switch_to("a.com o.com/api", "", "2.auth=a");
+    add_other("o.com/api[x-canary:yes]");
+  }
+  roll_back();
+  router.remove_task(2);
+  CHECK(router.in_force().at("o.com/api").backend == "web");
+  REQUIRE(router.strays("web").size() == 1);
+  CHECK(router.strays("web")[0].is_rolled_back);
+}
+
+TEST_CASE_FIXTURE(Site, "A route that has outlived its version stays when that tag is rolled back later") {
+  switch_to("a.com b.com");
+  router.remove_task(2);
+  choose(1);
+  claim(2, Role::kStandby, "a.com", "");
+  choose(2);
+  roll_back();
   CHECK(router.in_force().contains("b.com"));
+}
+
+TEST_CASE_FIXTURE(Site, "A proxy takes back neither a route that is ahead of its rule, nor one that a peer restores") {
+  claim(1, Role::kChosen, "a.com", "");
+  choice.rolled_back.insert("v=2");
+  router.merge(now_ms, "b.com", {{"web"}, 1050, 1050, {"v=2", 1040}});
+  follow();
+  CHECK(router.in_force().contains("b.com"));
+  choice.revision = 1060;
+  follow();
+  REQUIRE(!router.in_force().contains("b.com"));
+  router.merge(now_ms, "b.com", {{"web"}, 1050, 2000, {"v=2", 1040}});
+  follow();
+  REQUIRE(router.strays("web").size() == 1);
+  CHECK(router.strays("web")[0].is_disputed);
+}
+
+TEST_CASE("An origin is a word that earlier releases skip, and never makes an entry too long") {
+  const Entry entry{{"web", Options(true, "auth=a")}, 1, 2, {"v=2, b", 3, true}};
+  CHECK(to_text(entry) == "web 1 2 strip auth=a +v%3D2%2C%20b,3,t");
+  CHECK(parse_entry(to_text(entry)) == entry);
+  CHECK(entry.is_newer_than({entry.target, 1, 2}));
+  CHECK(parse_entry("web 1 2 +v,x, + +%zz,1,") == Entry{{"web"}, 1, 2});
+  RouteTable table;
+  CHECK(table.put("a.com", {{"web"}, 1, 2, {std::string(RouteTable::kLineMax, 'v'), 3}}));
+  CHECK(table.routes_with_origin().empty());
 }
 
 TEST_CASE_FIXTURE(Site, "Under a rule, a task with an unknown auth stays out even if it is chosen") {
