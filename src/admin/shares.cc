@@ -48,6 +48,9 @@ void visit(V& v, BackendShares& x) {
   v("is_in_maintenance", x.is_in_maintenance);
   v("loosened", x.loosened);
   v("tightened", x.tightened);
+  v("limited", x.limited);
+  v("removed_routes", x.removed_routes);
+  v("kept_routes", x.kept_routes);
   v("is_counted", x.is_counted);
   v("counting_id", x.counting_id);
   v("sides", x.sides);

@@ -93,6 +93,11 @@ struct BackendShares {
   // These two name the routes whose `auth` or `allow` has changed under this rule, and are absent if there are none.
   std::optional<std::string> loosened{};
   std::optional<std::string> tightened{};
+  std::optional<std::string> limited{};  // This names the routes whose `max_body` has become smaller under this rule.
+  // These two list some of the routes of a rolled-back version: those that the proxy has taken back under this rule,
+  // and those that it cannot remove safely. They are absent if there are none.
+  std::optional<std::vector<std::string>> removed_routes{};
+  std::optional<std::vector<std::string>> kept_routes{};
   // This has the problem and the fix of each warning. It is not serialized, so only the sidecar itself has it.
   std::vector<std::pair<std::string, std::string>> problems_and_fixes{};
   // If `shoal deploy` manages the backend, this has the tag of each rolled-back version whose tasks still run, and

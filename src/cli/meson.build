@@ -29,6 +29,7 @@ cli_sources = files(
   'share/absent_sidecars.cc',
   'share/share_answer.cc',
   'share/protection_notes.cc',
+  'share/refusal_watch.cc',
   'share/share_change.cc',
   'share/share_report.cc',
   'show/certificates_text.cc',

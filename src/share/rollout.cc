@@ -128,6 +128,10 @@ void Rollout::on_interrupted() {
   if (accusation_ && !has_failed_) roll_back(accusation_->fault);
 }
 
+void Rollout::on_refusals() {
+  if (plan_.has_old_tasks && !has_failed_ && reason_ != Reason::kReplaced) roll_back(Reason::kRefusals);
+}
+
 bool Rollout::take_due_check(Instant now) {
   if (phase_ != Phase::kHolding || must_set_rule_ || now < check_.due_at || outage_.excuses(now)) return false;
   check_.is_excused = false;

@@ -53,6 +53,7 @@ class Rollout {
     kEjected,
     kHangs,
     kCheckFailed,
+    kRefusals,  // The new version's route options turn most clients away.
     // These reasons end the rollout at once.
     kReplaced,
     kDone,
@@ -65,6 +66,9 @@ class Rollout {
   [[nodiscard]] std::uint16_t amount() const;
   /// Call this when the command is interrupted. If an Accusation is pending, the rollback starts at once.
   void on_interrupted();
+  /// Call this after on_snapshot() if the new version's route options turn most clients away. The rollback starts at
+  /// once, because those options hit the clients of the old side too.
+  void on_refusals();
   /// Processes the sidecars' reports. If must_set_rule() is true, `snapshot` must be their response to setting the
   /// share.
   void on_snapshot(Instant now, const RolloutSnapshot& snapshot);

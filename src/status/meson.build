@@ -12,6 +12,7 @@ status_sources = files(
   'routes/route_lookup.cc',
   'routes/route_options.cc',
   'routes/route_status.cc',
+  'routes/stray_routes.cc',
   'routes/task_roles.cc',
   'routes/version_follower.cc',
   'servers/server_list.cc',

@@ -12,6 +12,7 @@
 #include "cli/rollout/rollout_notes.h"
 #include "cli/rollout/rollout_snapshot.h"
 #include "cli/rollout/rollout_text.h"
+#include "cli/share/refusal_watch.h"
 #include "cli/share/share_answer.h"
 #include "config/text.h"
 #include "config/values.h"
@@ -54,8 +55,8 @@ Result<std::vector<cli::PendingSidecar>> await_fit_sidecars(Client& client, cons
 class RolloutDriver {
  public:
   RolloutDriver(const cli::RolloutOptions& command, Client& client, share::RolloutPlan plan, share::RolloutRules rules,
-                const share::Fleet& fleet, admin::ShareAnswer answer, std::vector<std::string> check,
-                const std::function<int(const std::string&)>& print)
+                const share::Fleet& fleet, cli::RefusalWatch refusals, admin::ShareAnswer answer,
+                std::vector<std::string> check, const std::function<int(const std::string&)>& print)
       : command_(command),
         client_(client),
         shares_(client, command.backend),
@@ -63,6 +64,7 @@ class RolloutDriver {
         rollout_(std::move(plan), now()),
         rules_(std::move(rules)),
         notes_(command, rollout_.plan(), fleet),
+        refusals_(std::move(refusals)),
         check_(client.host.loop(), std::move(check), command.check_timeout,
                [this](std::string failure) { on_check_ended(std::move(failure)); }),
         answer_(std::move(answer)) {}
@@ -183,6 +185,8 @@ class RolloutDriver {
     if (seen.is_applied && !had_failed) notes_.note_sidecars(answer_);
     tell_notes();
     rollout_.on_snapshot(now(), seen);
+    refusals_.on_answer(now(), answer_);
+    if (refusals_.is_evident()) rollout_.on_refusals();
     tell_change(step, had_failed);
     return {};
   }
@@ -230,6 +234,8 @@ class RolloutDriver {
 
   [[nodiscard]] std::string reason() const {
     if (rollout_.reason() == share::Rollout::Reason::kCheckFailed) return cli::rollout_reason(rollout_, check_failure_);
+    if (rollout_.reason() == share::Rollout::Reason::kRefusals)
+      return cli::rollout_reason(rollout_, refusals_.evidence());
     const std::string pending = pending_text();
     return cli::rollout_reason(rollout_, pending.empty() ? "no sidecar counts requests" : pending);
   }
@@ -302,6 +308,7 @@ class RolloutDriver {
   share::Rollout rollout_;
   share::RolloutRules rules_;
   cli::RolloutNotes notes_;
+  cli::RefusalWatch refusals_;
   RolloutCheck check_;
   std::string check_failure_;
   admin::ShareAnswer answer_;  // This is the most recent response.
@@ -345,9 +352,11 @@ cli::Outcome run_rollout(const cli::RolloutOptions& command, Client& client,
   share::RolloutPlan plan = cli::wanted_plan(command, answer);
   if (const std::string why = fit_plan(plan, rules, fleet, command.backend); !why.empty())
     return cli::failed(1, why + "; nothing was changed");
+  cli::RefusalWatch refusals(command.backend);
+  refusals.set_earlier_rate(cluster.value().servers());
   client.host.defer_signals();
-  return RolloutDriver(command, client, std::move(plan), std::move(rules), fleet, std::move(asked.value()),
-                       std::move(check.value()), print)
+  return RolloutDriver(command, client, std::move(plan), std::move(rules), fleet, std::move(refusals),
+                       std::move(asked.value()), std::move(check.value()), print)
       .run();
 }
 

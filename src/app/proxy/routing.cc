@@ -12,6 +12,7 @@
 #include "reactor/system.h"
 #include "status/routes/maintenance_report.h"
 #include "status/routes/route_findings.h"
+#include "status/routes/stray_routes.h"
 
 namespace shoal::app {
 namespace {
@@ -274,6 +275,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   status::add_route_findings(all, proxy::own_sections(config_.proxy.lines, "backend"), out);
   status::add_exemption_findings(router_, out);
   status::add_kept_protection_findings(router_, out);
+  status::add_stray_findings(router_, out);
   if (reloads_ != nullptr) status::add_lockout_findings(all, router_, reloads_->inputs().auth, out);
   if (auth_ != nullptr) auth_->find_trouble(out);
   if (passwords_ != nullptr) passwords_->find_trouble(out);

@@ -9,11 +9,6 @@
 namespace shoal::cli {
 namespace {
 
-// Sidecars count requests about once a second, so a shorter period says little about their rate.
-constexpr Duration kRatePeriodLeast = 2s;
-// With fewer requests than this, a drop to less than half may well be chance.
-constexpr double kExpectedRequestsLeast = 20;
-
 bool has_answered_well(const admin::Server& server) {
   return server.traffic && server.traffic->requests > 2 * (server.traffic->errors + server.traffic->retries);
 }
@@ -33,46 +28,44 @@ std::vector<std::string> RouteWatch::on_snapshot(Instant now, const DeploySnapsh
       has_served_ = has_served_ || std::find(server.tags->begin(), server.tags->end(), tag) != server.tags->end();
     }
   }
-  std::vector<std::string> notes;
-  if (std::string warning = check_requests(now, snapshot.shares); !warning.empty()) notes.push_back(std::move(warning));
   // What the proxies report under the first revision is the work of an earlier command.
   if (!first_revision_) first_revision_ = snapshot.shares.version;
-  if (first_revision_ == snapshot.shares.version) return notes;
+  const bool is_own_rule = first_revision_ != snapshot.shares.version;
+  const share::Rule rule = rule_in_force(snapshot.shares, options_.backend);
+  const share::Share* const own = rule.find(options_.tag);
+  if (own == nullptr || own->amount == 0) {
+    refusals_.set_earlier_rate(snapshot.cluster.servers());
+  } else if (is_own_rule) {
+    refusals_.on_answer(now, snapshot.shares);
+  }
+  std::vector<std::string> notes;
+  if (!is_own_rule) return notes;
+  if (own != nullptr && own->amount > 0 && refusals_.is_likely() && !std::exchange(has_warned_, true)) {
+    notes.push_back("the new protection or limit seems to turn most clients away: " + refusals_.evidence() +
+                    "; if that is not meant, return to the old version");
+  }
   for (std::string& note : protection_notes(snapshot.shares, options_.backend)) {
     if (told_.insert(note).second) notes.push_back(std::move(note));
+  }
+  for (const admin::SidecarShares& sidecar : snapshot.shares.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, options_.backend);
+    if (shares == nullptr || !shares->waits_for.empty() || !shares->kept_routes) continue;
+    if (shares->version < snapshot.shares.version) continue;
+    kept_routes_.insert(shares->kept_routes->begin(), shares->kept_routes->end());
   }
   return notes;
 }
 
-std::string RouteWatch::check_requests(Instant now, const admin::ShareAnswer& shares) {
-  std::uint64_t count = 0;
-  bool is_tightened = false;
-  for (const admin::SidecarShares& sidecar : shares.sidecars) {
-    const admin::BackendShares* const backend = backend_at(sidecar, options_.backend);
-    if (backend == nullptr) continue;
-    if (!backend->waits_for.empty() || backend->version != shares.version) return {};
-    for (const admin::ShareSide& side : backend->sides) count += side.requests;
-    is_tightened = is_tightened || backend->tightened.has_value();
-  }
-  if (current_.revision != shares.version || count < current_.first_count) {
-    before_ = std::exchange(current_, {shares.version, now, count});
-  }
-  current_.length = now - current_.began_at;
-  current_.requests = count - current_.first_count;
-  if (!is_tightened || has_warned_ || std::min(current_.length, before_.length) < kRatePeriodLeast) return {};
-  const double expected = static_cast<double>(before_.requests) * static_cast<double>(to_ms(current_.length)) /
-                          static_cast<double>(to_ms(before_.length));
-  if (expected < kExpectedRequestsLeast || 2 * static_cast<double>(current_.requests) >= expected) return {};
-  has_warned_ = true;
-  return "the new protection seems to turn most clients away: " + std::to_string(current_.requests) +
-         " requests have reached the tasks, where the earlier rate would give " +
-         std::to_string(static_cast<std::uint64_t>(expected)) + "; if that is not meant, return to the old version";
+std::string RouteWatch::why_keep_old() const {
+  if (!refusals_.is_suspected()) return {};
+  return "the old tasks keep running, because the new protection or limit may turn clients away (" +
+         refusals_.evidence() + "); if it is meant to, repeat this command to stop them";
 }
 
 std::vector<std::string> RouteWatch::added_routes(const admin::RouteList& routes) const {
   std::vector<std::string> out;
   for (const admin::RouteRow& row : routes.routes) {
-    const bool is_new = first_routes_ && !first_routes_->contains(row.route);
+    const bool is_new = first_routes_ && !first_routes_->contains(row.route) && !kept_routes_.contains(row.route);
     if (is_new && row.backend == options_.backend && row.state != admin::RouteState::kRemoving)
       out.push_back(row.route);
   }

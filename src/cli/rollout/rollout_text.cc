@@ -68,6 +68,7 @@ std::string_view reason_name(const share::Rollout& rollout) {
     case Reason::kEjected: return "ejected";
     case Reason::kHangs: return "no_answer";
     case Reason::kCheckFailed: return "check";
+    case Reason::kRefusals: return "refusals";
     case Reason::kReplaced: return "replaced";
     case Reason::kDone: return "passed";
   }
@@ -132,6 +133,9 @@ std::string rollout_reason(const share::Rollout& rollout, const std::string& det
     case Reason::kCrashes:
       return "new tasks have crashed (" + std::to_string(rollout.crashes()) + " in this step, see --max-crashes)";
     case Reason::kCheckFailed: return "the check has failed (" + detail + ")";
+    case Reason::kRefusals:
+      return "the new version's auth, allow or max_body turns most clients away (" + detail +
+             "); if that is meant, switch with `shoal share`, or with `shoal deploy` without --steps";
     case Reason::kNoHealthyTask: return "no new task is healthy any more";
     case Reason::kEjected: return "new tasks were ejected";
     case Reason::kHangs: return "the new tasks do not answer their requests";

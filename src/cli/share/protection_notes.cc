@@ -20,6 +20,17 @@ std::vector<std::string> protection_notes(const admin::ShareAnswer& answer, std:
     if (shares->tightened && shares->tightened != shares->loosened) {
       add("the protection is tightened: " + plain_text(*shares->tightened));
     }
+    if (shares->limited) add("the size of requests is limited: " + plain_text(*shares->limited));
+    for (const std::string& route : shares->removed_routes.value_or(std::vector<std::string>())) {
+      add("removed the new route " + plain_text(route));
+    }
+    // A proxy that lacks the latest rule may take the chosen version for a rolled-back one.
+    if (shares->version < answer.version) continue;
+    for (const std::string& route : shares->kept_routes.value_or(std::vector<std::string>())) {
+      add("the route " + plain_text(route) + " of the rolled-back version stays, because the proxy cannot tell that " +
+          "it is safe to remove; its requests still go to this backend until you run `shoal routes --remove " +
+          plain_text(route) + "`");
+    }
   }
   return notes;
 }

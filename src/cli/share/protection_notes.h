@@ -1,4 +1,5 @@
-// Tells the user of a command how its change of a backend's rule has changed the routes' `auth` and `allow`.
+// Tells the user of a command how its change of a backend's rule has changed the routes' `auth`, `allow` and
+// `max_body`, and what has become of the routes of a version that it has rolled back.
 #pragma once
 
 #include <string>

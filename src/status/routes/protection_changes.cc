@@ -17,6 +17,12 @@ bool is_looser(const route::Options& after, const route::Options& before) {
   return both != own;
 }
 
+bool limits_more(const route::Options& after, const route::Options& before) {
+  route::Options both = before;
+  both.tighten(after);
+  return both.value_of(route::kMaxBody) != before.value_of(route::kMaxBody);
+}
+
 std::string protection_text(const route::Options& options) {
   std::string out;
   for (const std::string& word : options.protection().plain_words()) out.append(out.empty() ? "" : " ").append(word);
@@ -38,14 +44,19 @@ void ProtectionChanges::add(const std::string& backend, std::uint64_t revision, 
 void ProtectionChanges::amend(std::uint64_t revision, admin::BackendShares& shares) const {
   const auto known = by_backend_.find(shares.backend);
   if (known == by_backend_.end() || known->second.revision != revision) return;
+  const auto add_to = [](std::optional<std::string>& list, const std::string& text) {
+    list = list ? *list + "; " + text : text;
+  };
   for (const auto& [route, change] : known->second.by_route) {
     const std::string text =
         route + " now has " + protection_text(change.after) + ", and had " + protection_text(change.before);
-    const auto add_to = [&text](std::optional<std::string>& list) { list = list ? *list + "; " + text : text; };
-    if (is_looser(change.after, change.before)) add_to(shares.loosened);
-    if (is_looser(change.before, change.after)) add_to(shares.tightened);
+    if (is_looser(change.after, change.before)) add_to(shares.loosened, text);
+    if (is_looser(change.before, change.after)) add_to(shares.tightened, text);
+    if (limits_more(change.after, change.before)) {
+      add_to(shares.limited, route + " now has max_body=" + change.after.value_of(route::kMaxBody));
+    }
   }
-  for (std::optional<std::string>* const list : {&shares.loosened, &shares.tightened}) {
+  for (std::optional<std::string>* const list : {&shares.loosened, &shares.tightened, &shares.limited}) {
     if (known->second.has_more && list->has_value()) list->value().append("; `shoal routes` shows the other routes");
   }
 }

@@ -1,5 +1,5 @@
-// ProtectionChanges remembers how the routes' `auth` and `allow` have changed since the last command that set a
-// backend's rule, so that the command can tell its user.
+// ProtectionChanges remembers how the routes' `auth`, `allow` and `max_body` have changed since the last command that
+// set a backend's rule, so that the command can tell its user.
 #pragma once
 
 #include <cstdint>
@@ -15,15 +15,17 @@ namespace shoal::status {
 
 /// Returns true if `after` may admit a client that `before` turns away.
 [[nodiscard]] bool is_looser(const route::Options& after, const route::Options& before);
+/// Returns true if `after` has a smaller `max_body` than `before`.
+[[nodiscard]] bool limits_more(const route::Options& after, const route::Options& before);
 /// Returns a text such as "allow=10.0.0.0/8 auth=staff", or "no protection".
 [[nodiscard]] std::string protection_text(const route::Options& options);
 
 class ProtectionChanges {
  public:
-  /// Records that HAProxy has a new protection for the route. `revision` is that of the backend's rule.
+  /// Records that HAProxy has a new protection or limit for the route. `revision` is that of the backend's rule.
   void add(const std::string& backend, std::uint64_t revision, const std::string& route, const route::Options& before,
            const route::Options& after);
-  /// Fills in the fields `loosened` and `tightened`.
+  /// Fills in the fields `loosened`, `tightened` and `limited`.
   void amend(std::uint64_t revision, admin::BackendShares& shares) const;
 
  private:

@@ -10,6 +10,7 @@ unit_cli_sources = files(
   'explanation_test.cc',
   'findings_test.cc',
   'maintenance_verdict_test.cc',
+  'refusal_watch_test.cc',
   'renew_test.cc',
   'rollout_test.cc',
   'certificates_text_test.cc',

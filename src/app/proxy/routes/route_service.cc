@@ -8,6 +8,7 @@
 #include "reactor/system.h"
 #include "route/route_map.h"
 #include "status/routes/route_lookup.h"
+#include "status/routes/stray_routes.h"
 
 namespace shoal::app {
 namespace {
@@ -109,7 +110,9 @@ void RouteService::amend(admin::BackendShares& shares) const {
     shares.waits_for = "HAProxy does not have the routes and options of the chosen version yet";
     if (!publisher_.fault().empty()) shares.waits_for.append(": ").append(publisher_.fault());
   }
-  protection_changes_.amend(admission_.roles().revision_of(shares.backend), shares);
+  const std::uint64_t revision = admission_.roles().revision_of(shares.backend);
+  protection_changes_.amend(revision, shares);
+  if (!shares.rule.empty()) status::add_rolled_back_routes(router_, revision, shares);
 }
 
 void RouteService::amend(const sidecar::TaskRecord& record, announce::Standing& standing) const {
@@ -199,7 +202,7 @@ void RouteService::on_published() {
 }
 
 void RouteService::note_protection(const std::string& route, const route::Target& before, const route::Options& after) {
-  if (before.options.protection() == after.protection()) return;
+  if (before.options.protection() == after.protection() && !status::limits_more(after, before.options)) return;
   protection_changes_.add(before.backend, admission_.roles().revision_of(before.backend), route, before.options, after);
   if (!status::is_looser(after, before.options)) return;
   log_.warn("a route's protection is loosened", {{"route", route},

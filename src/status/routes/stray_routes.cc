@@ -1,0 +1,51 @@
+#include "status/routes/stray_routes.h"
+
+#include <optional>
+#include <string>
+
+namespace shoal::status {
+namespace {
+
+// A report names at most this many routes of each kind, so that it stays readable.
+constexpr std::size_t kStraysShownMax = 8;
+
+void list_stray(std::optional<std::vector<std::string>>& list, const std::string& route) {
+  if (!list) list.emplace();
+  if (list->size() < kStraysShownMax) list->push_back(route);
+}
+
+/// REQUIRES: `route` is in the settings or in the router's table.
+const std::string& backend_behind(const route::Router& router, const std::string& route) {
+  const auto fixed = router.rules().fixed.find(route);
+  return fixed != router.rules().fixed.end() ? fixed->second.backend : router.table().find(route)->target.backend;
+}
+
+}  // namespace
+
+void add_rolled_back_routes(const route::Router& router, std::uint64_t revision, admin::BackendShares& shares) {
+  for (const std::string& route : router.taken_back(shares.backend, revision)) list_stray(shares.removed_routes, route);
+  for (const route::Router::Stray& stray : router.strays(shares.backend)) {
+    // A dispute normally ends in a moment, when the other proxy has applied the rollback too.
+    if (stray.is_rolled_back && !stray.is_disputed) list_stray(shares.kept_routes, stray.route);
+  }
+}
+
+void add_stray_findings(const route::Router& router, std::vector<admin::Finding>& out) {
+  const std::size_t end = out.size() + kStraysShownMax;
+  for (const route::Router::Stray& stray : router.strays({})) {
+    const std::string wider = router.route_below(stray.route);
+    const bool is_foreign = !wider.empty() && backend_behind(router, wider) != stray.backend;
+    if (!stray.is_rolled_back && !(is_foreign && route::host_of(wider) == route::host_of(stray.route))) continue;
+    if (out.size() == end) return;
+    out.push_back(
+        {stray.route,
+         stray.is_rolled_back ? "the route is left from a version that was rolled back"
+                              : "none of the tasks that serve the route claims it",
+         "its requests go to the backend " + stray.backend +
+             (is_foreign ? ", and not to " + backend_behind(router, wider) : ", with the route's options"),
+         "if that is not meant, stop any task that claims it, and run `shoal routes --remove " + stray.route + "`",
+         admin::kWarning, stray.backend});
+  }
+}
+
+}  // namespace shoal::status
