@@ -25,6 +25,8 @@ bool serves_in_good_health(const sidecar::Server& server) {
   return server.decision().rank == sidecar::Rank::kHealthy && server.decision().weight > 0 && server.was_in_rotation();
 }
 
+bool is_about_to_open(const sidecar::Server& server) { return is_meant_to_serve(server) && !server.was_in_rotation(); }
+
 /// Returns true if the server is known to be unable to take requests. A server that is merely not in rotation yet, as
 /// when its task has just changed its port, does not count.
 bool is_down_or_marked(const sidecar::Server& server) {
@@ -38,6 +40,7 @@ bool is_down_or_marked(const sidecar::Server& server) {
 
 void TaskRoles::survey() {
   occupied_.clear();
+  opening_.clear();
   served_.clear();
   for (std::uint32_t id = 0; id < core_.registry().size(); ++id) {
     const sidecar::TaskRecord& record = core_.registry()[id];
@@ -47,7 +50,9 @@ void TaskRoles::survey() {
     if (rule == nullptr || rule->rule.wanted(record.group.side) == 0 || served_.contains(backend)) continue;
     if (has_server_that(core_, record, &serves_in_good_health)) served_.emplace(backend);
     const bool is_ready = sidecar::worker_state_of(core_.registry(), record) == sidecar::WorkerState::kReady;
-    if (is_ready && !has_server_that(core_, record, &is_down_or_marked)) occupied_.emplace(backend);
+    if (!is_ready || has_server_that(core_, record, &is_down_or_marked)) continue;
+    occupied_.emplace(backend);
+    if (record.is_withheld || has_server_that(core_, record, &is_about_to_open)) opening_.emplace(backend);
   }
 }
 
@@ -60,8 +65,9 @@ route::Role TaskRoles::role_of(const sidecar::TaskRecord& record, const sidecar:
     if (rule.is_new_version(record)) return route::Role::kSuccessor;
     // A protection applies to the whole route. It must not turn away the clients of a chosen task that still works.
     // The protection of a rolled-back version may be its very fault, so mere errors of the chosen task do not call it
-    // in.
-    const bool yields = rule.is_rolled_back(side) && occupied_.contains(rule.backend.view());
+    // in. But a server that is still open stays so until the chosen one has opened, or the backend would be empty.
+    const bool hands_over = !record.is_withheld && opening_.contains(rule.backend.view());
+    const bool yields = rule.is_rolled_back(side) && occupied_.contains(rule.backend.view()) && !hands_over;
     if (!served_.contains(rule.backend.view()) && !yields) return route::Role::kStandIn;
   }
   return rule.is_rolled_back(side) ? route::Role::kRolledBack : route::Role::kStandby;

@@ -39,6 +39,7 @@ class TaskRoles {
   std::set<std::string, std::less<>> served_;
   // In these backends, a chosen task is ready and meant to serve, although it may be failing its requests.
   std::set<std::string, std::less<>> occupied_;
+  std::set<std::string, std::less<>> opening_;  // In these backends, such a task is about to enter rotation.
 };
 
 }  // namespace shoal::status
