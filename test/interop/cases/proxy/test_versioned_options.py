@@ -1,104 +1,16 @@
 """Tests that a route's options follow the version that the operator has chosen, by what clients and workers see."""
-import itertools
 import os
 import pathlib
-import shlex
 import signal
-import subprocess
-import threading
 import time
 
 import offer
-from rig import PROGRAMS, PYTHON, SHOAL, check, etcd, hold_true, merged, test, wait_until
+from rig import PROGRAMS, PYTHON, SHOAL, check, hold_true, test, wait_until
 from rig.cli import doctor
-from rig.cli.commands import end, run
-from rig.proxy.options import login, option_task, user_line
-from rig.proxy.proxy import Proxy, is_of
+from rig.cli.commands import run
+from rig.proxy.options import option_task
+from rig.proxy.versioned_site import ALICE, APP, AUTH, WRONG_ALLOW, Site, Visitors
 from rig.released import program_of, start
-
-APP = "app.test"
-ALICE = login("alice", "secret")
-AUTH = "auth=staff"
-# The tests' clients are on loopback, so this option turns them away.
-WRONG_ALLOW = "allow=192.0.2.0/24"
-
-
-class Site:
-    """Runs proxies, and the versions of the backend `web`. Each version has one task, which is named after it."""
-
-    def __init__(self, scene, proxies=1, with_etcd=False, program=None):
-        self.scene, self.proxies = scene, []
-        self.more = etcd.Cluster(scene).settings(value="json") if with_etcd else {}
-        settings = merged(self.more, {"proxy.auth": {"staff": "basic " + user_line("alice", "secret")}})
-        for n in range(proxies):
-            made = Proxy(scene, f"proxy{n}", [] if with_etcd else self.proxies[:1], more=settings, start=False)
-            self.proxies.append(start(made, program) if program else made.start())
-        self.proxy, self.client = self.proxies[0], self.proxies[0].client
-        self.way = ["--control-socket", self.proxy.control_socket]
-
-    def task(self, version, *options, routes=(APP,), worker=None):
-        """Returns a task that has not been started."""
-        more = merged(self.more, {"node.tags": {"version": version}, "log": {"level": "warn"}, "worker": worker or {}})
-        return option_task(self.scene, [] if self.more else self.proxies, version, *routes, options=options,
-                           more=more, backend="web", start=False)
-
-    def start(self, version, *options, state="serving", **keywords):
-        task = self.task(version, *options, **keywords).start()
-        self.wait_state(task, state)
-        return task
-
-    def wait_state(self, task, state):
-        def states():
-            return {row["state"] for proxy in self.proxies for row in proxy.get("/v1/servers")["servers"]
-                    if is_of(row, task)}
-        for proxy in self.proxies:
-            wait_until(lambda one=proxy: one.server_row(task) and states() == {state}, 40, f"{task.name} to be {state}")
-
-    def deploy(self, line, task=None, code=0, says=()):
-        command = ["--", "/bin/sh", "-c", shlex.join([SHOAL, "-c", task.config]) + " &"] if task else []
-        argv = [SHOAL, "deploy", "web", *line.split(), *self.way, *command]
-        return end(subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                                    start_new_session=True, env={**os.environ, "TMPDIR": self.scene.dir}), code, says)
-
-    def share(self, line, says=()):
-        run(self.proxy, f"share web {line}", says=says)
-
-    def expect(self, wanted):
-        for proxy in self.proxies:
-            proxy.client.expect(wanted)
-
-    def who(self, headers=()):
-        """Returns the worker's name or the status, or None while the proxy does not listen."""
-        try:
-            answer = self.client.get(APP, headers)
-        except OSError:
-            return None
-        return answer.worker or answer.status
-
-
-class Visitors:
-    """Sends about 100 requests a second to the site's proxies, until finish() is called."""
-
-    def __init__(self, site, headers=(), url=APP):
-        self._stop, self.answers = threading.Event(), set()
-        self._thread = threading.Thread(target=self._run, args=(site.proxies, url, headers), daemon=True)
-        self._thread.start()
-
-    def _run(self, proxies, url, headers):
-        deadline = time.monotonic() + 170
-        for proxy in itertools.cycle(proxies):
-            if self._stop.wait(0.01) or time.monotonic() > deadline:
-                return
-            try:
-                answer = proxy.client.get(url, headers)
-                self.answers.add(answer.worker or answer.status)
-            except Exception as error:  # A closed connection raises several kinds of errors.
-                self.answers.add(type(error).__name__)
-
-    def finish(self, *wanted):
-        self._stop.set()
-        self._thread.join(40)
-        check(not wanted or self.answers == set(wanted), f"the clients have got {self.answers}, and not {wanted}")
 
 
 def check_no_leak(task, path="/"):
@@ -261,6 +173,19 @@ def test_a_rollout_between_two_protections_fails_no_client_that_both_admit(scene
     staff.finish("v1", "v2")
     intruders.finish()
     check_no_leak(old)
+
+
+@test(seconds=150)
+def test_a_rollback_between_two_protections_never_empties_the_backend(scene):
+    site = Site(scene)
+    site.start("v1", AUTH)
+    site.share("version=v1 100%")
+    site.start("v2", "allow=127.0.0.0/8", state="standby")
+    staff = Visitors(site, ALICE)
+    for _ in range(8):
+        site.share("version=v2 100%")
+        site.deploy("--rollback", says=[f"{APP} now has {AUTH}"])
+    staff.finish("v1", "v2")
 
 
 @test(seconds=150)

@@ -1,0 +1,175 @@
+"""Tests that a version's routes and options do no lasting harm if the version is rolled back or turns clients away."""
+import pathlib
+import signal
+import time
+
+import offer
+from rig import PROGRAMS, PYTHON, check, hold_true, test, wait_until
+from rig.cli import doctor
+from rig.cli.commands import end, run
+from rig.proxy.options import option_task
+from rig.proxy.proxy import Proxy
+from rig.proxy.versioned_site import APP, AUTH, WRONG_ALLOW, Site, Visitors
+from rig.released import program_of, start
+
+OTHER = "other.test"
+API = f"{OTHER}/api"
+
+
+def start_other(site):
+    other = option_task(site.scene, [] if site.more else site.proxies, "other", OTHER, more=site.more)
+    for proxy in site.proxies:
+        proxy.wait_serving(other)
+
+
+def restart(proxy):
+    check(proxy.stop() == 0, "the proxy's exit code")
+    proxy.start()
+
+
+def roll_back_after_restarts(site):
+    start_other(site)
+    old = site.start("v1")
+    site.share("version=v1 100%")
+    new = site.start("v2", f"{APP}/admin {AUTH}", routes=(APP, f"{APP}/admin", API), state="standby")
+    before = {APP: "v1", f"{APP}/admin": "v1", API: "other"}
+    site.expect(before)
+    site.deploy("version=v2 --keep-old")
+    site.expect({f"{APP}/admin": 401, API: "v2"})
+    for proxy in site.proxies:
+        restart(proxy)
+        site.wait_state(new, "serving")
+        site.wait_state(old, "standby")
+    site.deploy("--rollback", says=[f"removed the new route {API}"])
+    wait_until(lambda: all(API not in proxy.routes() for proxy in site.proxies), 10, "the route to be removed")
+    site.expect(before)
+    check(new.stop() == 0, "the task's exit code")
+    restart(site.proxy)
+    site.wait_state(new.start(), "standby")
+    site.wait_state(old, "serving")
+    site.expect(before)
+    site.share("version=v2 100%")
+    site.expect({f"{APP}/admin": 401, API: "v2"})
+
+
+@test(seconds=240)
+def test_a_rollback_takes_back_the_new_routes_after_restarts(scene):
+    roll_back_after_restarts(Site(scene, proxies=2))
+
+
+@test(seconds=240)
+def test_a_rollback_takes_back_the_new_routes_after_restarts_with_etcd(scene):
+    roll_back_after_restarts(Site(scene, proxies=2, with_etcd=True))
+
+
+@offer.for_releases_with_options
+@test(seconds=150, needs_released=True)
+def test_a_released_proxy_copies_a_new_route_and_its_removal(scene, commit):
+    site = Site(scene)
+    start_other(site)
+    site.start("v1")
+    site.deploy("version=v2 --keep-old", site.task("v2", routes=(APP, API)))
+    released = start(Proxy(scene, "released", site.proxies, start=False), program_of(commit))
+    released.wait_state(API, "active")
+    check(not released.routes()[API].get("options"), f"the released proxy has {released.routes()[API]}")
+    site.deploy("--rollback")
+    # The released proxy restores the route for as long as a task claims it.
+    doctor.wait_for(site.proxy, f"{API} the route is left from a version that was rolled back")
+    run(site.proxy, "drain --backend web --tag version=v2 --stop")
+    site.proxy.remove(API)
+    wait_until(lambda: released.client.who(API) == "other", 20, "the other service to get the requests")
+
+
+@test(seconds=150)
+def test_a_version_that_fails_after_it_has_served_loses_its_route_in_the_first_minute(scene):
+    site = Site(scene)
+    start_other(site)
+    site.start("v1")
+    mode = pathlib.Path(scene.path("v2.mode"))
+    mode.write_text("", "ascii")
+    worker = {"command": [PYTHON, f"{PROGRAMS}/release_worker.py", "v2", str(mode)]}
+    new = site.task("v2", routes=(APP, API), worker=worker)
+    visitors = Visitors(site)
+    deployment = site.begin("version=v2 --probation 60s", new)
+    wait_until(lambda: site.client.who(API) == "v2", 40, "the switch")
+    restart(site.proxy)
+    site.wait_state(new, "serving")
+    mode.write_text("status=500", "ascii")
+    end(deployment, 1, [f"removed the new route {API}"])
+    visitors.finish()
+    site.expect({APP: "v1", API: "other"})
+
+
+@test(seconds=120)
+def test_a_rollback_and_doctor_name_a_new_route_that_has_to_stay(scene):
+    site = Site(scene)
+    site.start("v1")
+    site.deploy("version=v2 --keep-old", site.task("v2", routes=(APP, API)))
+    start_other(site)
+    site.deploy("--rollback", says=[f"shoal routes --remove {API}"])
+    site.expect({API: "v1"})
+    doctor.wait_for(site.proxy, f"{API} the route is left from a version that was rolled back.*--remove")
+    site.proxy.remove(API)
+    wait_until(lambda: site.client.who(API) == "other", 10, "the other service to get the requests")
+
+
+@test(seconds=120)
+def test_a_deployment_whose_allow_turns_clients_away_keeps_the_old_tasks_until_it_is_repeated(scene):
+    site = Site(scene)
+    old = site.start("v1")
+    visitors = Visitors(site)
+    site.deploy("version=v2", site.task("v2", WRONG_ALLOW), says=["the old tasks keep running"])
+    site.deploy("--rollback")
+    site.expect({APP: "v1"})
+    time.sleep(2)  # The next deployment needs a rate of requests to compare with.
+    site.deploy("version=v2", says=["the old tasks keep running"])
+    site.deploy("version=v2", says=[f"stopping the old tasks: {old.name}"])
+    visitors.finish("v1", 403)
+
+
+@test(seconds=120)
+def test_a_deployment_whose_allow_admits_the_clients_stops_the_old_tasks(scene):
+    site = Site(scene)
+    site.start("v1")
+    visitors = Visitors(site)
+    site.deploy("version=v2 --probation 6s", site.task("v2", "allow=127.0.0.0/8"), says=["stopping the old tasks"])
+    visitors.finish("v1", "v2")
+
+
+@test(seconds=150)
+def test_a_canary_whose_options_turn_clients_away_is_rolled_back(scene):
+    site = Site(scene)
+    site.start("v1")
+    site.share("version=v1 100%")
+    site.start("v2", "max_body=1K", state="standby")
+
+    def upload():
+        connection = site.client.connect(APP)
+        connection.request("POST", "/", b"x" * 2000, {"Host": APP})
+        return connection.getresponse().status
+    visitors = Visitors(site, ask=upload)
+    time.sleep(3)  # The rollout needs a rate of requests to compare with.
+    run(site.proxy, "rollout web version=v2 --steps 5,100 --hold 10s --timeout 10s", 1,
+        ["now has max_body=1K", "turns most clients away"])
+    check(upload() == 200, "the limit stays")
+    site.deploy("version=v3 --steps 5,100 --hold 10s", site.task("v3", WRONG_ALLOW), 1, ["turns most clients away"])
+    site.expect({APP: "v1"})
+    visitors.finish()
+
+
+@test(seconds=150)
+def test_doctor_does_not_claim_503_for_a_task_that_is_silent_and_serves(scene):
+    site = Site(scene)
+    task = site.start("v1")
+
+    def is_truthful():
+        return site.who() == "v1" and not any("503" in finding["matters"] for finding in doctor.of(site.proxy))
+    task.signal(signal.SIGSTOP)
+    try:
+        site.wait_state(task, "held")
+        hold_true(is_truthful, 2, "doctor agrees with the clients")
+        restart(site.proxy)
+        wait_until(lambda: site.who() == "v1", 20, "the proxy to serve again")
+        hold_true(is_truthful, 5, "doctor agrees with the clients after a restart")
+    finally:
+        task.signal(signal.SIGCONT)
