@@ -158,7 +158,7 @@ bool ShareService::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   return is_own;
 }
 
-void ShareService::on_rollout(std::string_view json) {
+void ShareService::on_release(std::string_view json) {
   admin::ShareRequest request;
   if (!from_json(json, request)) return;
   if (request.rollout) rollouts_.add(loop_.now(), request.backend, *request.rollout);
@@ -261,12 +261,12 @@ void ShareService::begin(Command& command, const share::VersionedRule* rule) {
     request.rollout_steps = progress->steps;
     if (store_ != nullptr) {
       ++command.pending;
-      store_->tell_rollout({command.backend, {}, 0, progress}, [this, &command] { end_step(command); });
+      store_->tell_release({command.backend, {}, 0, progress}, [this, &command] { end_step(command); });
     }
   }
   if (command.remembering && store_ != nullptr) {
     ++command.pending;
-    store_->tell_rollout(*command.remembering, [this, &command] { end_step(command); });
+    store_->tell_release(*command.remembering, [this, &command] { end_step(command); });
   }
   if (asks_itself) {
     responder_.report(command.backend, command.sets, [this, &command](const admin::ShareAnswer& report) {

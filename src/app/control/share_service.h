@@ -46,10 +46,10 @@ class RuleStore {
   /// Collects the server lists of the sidecars that use etcd, except the sidecars named in `skipped`. Calls `done`
   /// once, asynchronously, within 3 s.
   virtual void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) = 0;
-  /// Sends the progress of `shoal rollout` to the sidecars that use etcd, for their status pages. It also
-  /// sends ShareRequest::remember. Calls `done` once: within 3 s, or immediately if the store is busy and skips a
-  /// report of progress.
-  virtual void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) = 0;
+  /// Sends news of a release to the sidecars that use etcd: a rollout's progress for their status pages, or a
+  /// deployment's addition to a rule's memory. Calls `done` once: within 3 s, or immediately if the store is busy and
+  /// skips a report of progress.
+  virtual void tell_release(const admin::ShareRequest& request, std::function<void()> done) = 0;
 
   struct Replies {
     std::string error;  // On failure, this gives the reason and the fix.
@@ -98,8 +98,8 @@ class ShareService {
 
   void on_settings_changed();
   /// Records a rollout's progress, or a deployment's addition to a rule's memory. `json` is a request sent by
-  /// RuleStore::tell_rollout.
-  void on_rollout(std::string_view json);
+  /// RuleStore::tell_release.
+  void on_release(std::string_view json);
   /// `member` is null if the member has been removed from the member list.
   void on_member(std::string_view name, const serf::Member* member) { exchanges_.on_member(name, member); }
   /// on_query and on_response return false if the caller must pass the message to another handler. That includes a

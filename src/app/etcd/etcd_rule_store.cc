@@ -71,7 +71,7 @@ void EtcdRuleStore::ask_servers(std::vector<std::string> skipped, std::function<
         });
 }
 
-void EtcdRuleStore::tell_rollout(const admin::ShareRequest& request, std::function<void()> done) {
+void EtcdRuleStore::tell_release(const admin::ShareRequest& request, std::function<void()> done) {
   // Rollout progress is only shown on the status page, so skip the update if other commands may need the capacity.
   if (!request.remember && rounds_.size() > kRoundsMax / 2) return done();
   begin({std::string(kRolloutQuestion) + to_json(request), std::nullopt},

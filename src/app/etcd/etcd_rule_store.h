@@ -49,7 +49,7 @@ class EtcdRuleStore final : public RuleStore, public HaproxyStore {
 
   void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) override;
   void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) override;
-  void tell_rollout(const admin::ShareRequest& request, std::function<void()> done) override;
+  void tell_release(const admin::ShareRequest& request, std::function<void()> done) override;
   void ask_for_reports(std::string request, std::vector<std::string> skipped,
                        std::function<void(const Replies&)> done) override;
   void list_haproxies(std::string dismissed, HaproxyStore::Done done) override;

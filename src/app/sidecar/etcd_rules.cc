@@ -100,7 +100,7 @@ void EtcdRules::on_request(std::string_view question, std::int64_t lease) {
 }
 
 std::string EtcdRules::answer(std::string_view question) const {
-  if (question.starts_with(kRolloutQuestion)) share_service_.on_rollout(question.substr(kRolloutQuestion.size()));
+  if (question.starts_with(kRolloutQuestion)) share_service_.on_release(question.substr(kRolloutQuestion.size()));
   if (question.starts_with(kSharesQuestion))
     return to_json(share_service_.own_shares(question.substr(kSharesQuestion.size())));
   if (const auto request = announce::parse_report_request(question)) {
