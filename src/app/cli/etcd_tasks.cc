@@ -14,14 +14,39 @@ constexpr Duration kEtcdStatusWait = 2s;  // A shoal that hangs delays the comma
 
 std::string folder_of_key(const std::string& key) { return key.substr(0, key.rfind('/') + 1); }
 
-/// Returns the folder in etcd that has the tasks' keys, or nullopt if the shoal is silent or does not use etcd.
-std::optional<std::string> etcd_folder_of(Client& client) {
+/// Returns the shoal's etcd.prefix, or nullopt if the shoal is silent or does not use etcd.
+std::optional<std::string> etcd_prefix_of(Client& client) {
   const auto status = client.ask<admin::Status>(request::kStatus.within(kEtcdStatusWait));
   if (!status.ok()) return std::nullopt;
   const admin::Status& own = status.value();
-  if (own.sidecar && own.sidecar->etcd) return folder_of_key(own.sidecar->etcd->prefix);
-  if (own.task && own.task->etcd) return folder_of_key(own.task->etcd->key);
-  return std::nullopt;
+  if (own.sidecar && own.sidecar->etcd) return own.sidecar->etcd->prefix;
+  if (!own.task || !own.task->etcd) return std::nullopt;
+  const std::string& key = own.task->etcd->key;
+  return key.ends_with(own.name) ? key.substr(0, key.size() - own.name.size()) : folder_of_key(key);
+}
+
+std::optional<std::string> etcd_prefix_of_cluster(Client& client) {
+  const config::Etcd& settings = client.loaded.config.etcd;
+  return client.has_observer && !settings.endpoints.empty() ? settings.prefix : etcd_prefix_of(client);
+}
+
+bool is_task_of_cluster(const admin::TaskStatus& task, const std::string& prefix, const cli::ClusterSnapshot& cluster) {
+  const std::optional<admin::EtcdKey>& key = task.etcd;
+  if (!key) return false;
+  bool has_list = false;
+  for (const admin::SidecarServers& sidecar : cluster.sidecars) {
+    has_list = has_list || (sidecar.error.empty() && sidecar.doubt.empty());
+    for (const admin::Server& server : sidecar.servers) {
+      for (const admin::ServiceRow& service : task.services) {
+        // The address of a task without a key may belong to another program.
+        const bool is_listed = server.address == service.address && server.state != admin::ServerState::kGone;
+        if (is_listed && key->registered) return true;
+      }
+    }
+  }
+  // A task that is starting or drained has no key. A key that no sidecar lists is in another etcd.
+  return key->key.starts_with(prefix) && folder_of_key(key->key) == folder_of_key(prefix) &&
+         !(has_list && key->registered && task.wish.empty() && task.drain.empty());
 }
 
 /// Returns a value for the tag admin::kBackendsTag, which a ready task omits even if no sidecar lists it.
@@ -37,11 +62,9 @@ std::string backends_in(const admin::TaskStatus& status) {
 }  // namespace
 
 EtcdTasks::EtcdTasks(Client& client) {
-  const config::Etcd& settings = client.loaded.config.etcd;
-  const std::optional<std::string> folder =
-      client.has_observer && !settings.endpoints.empty() ? folder_of_key(settings.prefix) : etcd_folder_of(client);
-  if (!folder) return;
-  folder_ = *folder;
+  const std::optional<std::string> prefix = etcd_prefix_of_cluster(client);
+  if (!prefix) return;
+  prefix_ = *prefix;
   for (const LocalTask& process : local_tasks(client, {})) {
     Client direct = client.at(process.socket);
     const std::vector<admin::Member> members = direct.members();
@@ -53,22 +76,6 @@ EtcdTasks::EtcdTasks(Client& client) {
   }
 }
 
-bool EtcdTasks::is_of_cluster(const Task& task, const cli::ClusterSnapshot& cluster) const {
-  bool has_list = false;
-  for (const admin::SidecarServers& sidecar : cluster.sidecars) {
-    has_list = has_list || (sidecar.error.empty() && sidecar.doubt.empty());
-    for (const admin::Server& server : sidecar.servers) {
-      for (const admin::ServiceRow& service : task.status.services) {
-        if (server.address == service.address && server.state != admin::ServerState::kGone) return true;
-      }
-    }
-  }
-  const std::optional<admin::EtcdKey>& key = task.status.etcd;
-  // A task that is starting or drained has no key. A key that no sidecar lists is in another etcd.
-  return key && folder_of_key(key->key) == folder_ &&
-         !(has_list && key->registered && task.status.wish.empty() && task.status.drain.empty());
-}
-
 void EtcdTasks::join(cli::ClusterSnapshot& cluster, const std::vector<std::string>& names) {
   std::vector<Task> kept;
   const auto keep = [&kept](const Task& task) {
@@ -76,7 +83,7 @@ void EtcdTasks::join(cli::ClusterSnapshot& cluster, const std::vector<std::strin
     if (std::none_of(kept.begin(), kept.end(), has_its_name)) kept.push_back(task);
   };
   for (const Task& task : tasks_) {
-    if (is_of_cluster(task, cluster)) keep(task);
+    if (is_task_of_cluster(task.status, prefix_, cluster)) keep(task);
   }
   const cli::TaskTable table(cluster);
   std::vector<std::string> unknown = names;
@@ -114,19 +121,27 @@ std::vector<LocalTask> EtcdTasks::processes() const {
   return out;
 }
 
+bool is_in_etcd_cluster(Client& task, Client& member, const cli::ClusterSnapshot& cluster) {
+  const std::optional<std::string> prefix = etcd_prefix_of_cluster(member);
+  const auto status = task.ask<admin::Status>(request::kStatus.within(kEtcdStatusWait));
+  if (!prefix || !status.ok()) return false;
+  const std::optional<admin::TaskStatus>& own = status.value().task;
+  return own && is_task_of_cluster(*own, *prefix, cluster);
+}
+
 std::optional<Client> connect_to_steer(Client& client, std::string_view task, cli::Outcome& failure) {
   std::optional<cli::Outcome> refusal = client.connect(task);
   if (!refusal) return client;
   failure = *std::move(refusal);
   std::string chosen;
-  std::optional<std::string> common_folder;
+  std::optional<std::string> common_prefix;
   for (const std::string& socket : control_sockets_here(client.host, client.loaded)) {
     Client direct = client.at(socket);
     const std::vector<admin::Member> members = direct.members();
     if (members.empty()) continue;
-    const std::optional<std::string> folder = etcd_folder_of(direct);
-    if (!cli::is_without_gossip(members) || !folder || (common_folder && folder != common_folder)) return std::nullopt;
-    common_folder = folder;
+    const std::optional<std::string> prefix = etcd_prefix_of(direct);
+    if (!cli::is_without_gossip(members) || !prefix || (common_prefix && prefix != common_prefix)) return std::nullopt;
+    common_prefix = prefix;
     // Prefer a sidecar, because it outlives the tasks.
     if (chosen.empty() || members[0].role() == MemberRole::kSidecar) chosen = socket;
   }

@@ -31,11 +31,13 @@ class EtcdTasks {
     admin::Member member;
     admin::TaskStatus status;
   };
-  [[nodiscard]] bool is_of_cluster(const Task& task, const cli::ClusterSnapshot& cluster) const;
 
-  std::string folder_;  // The keys of the client's cluster begin with this.
+  std::string prefix_;  // The keys of the client's cluster begin with this.
   std::vector<Task> tasks_;
 };
+
+/// Returns true if `task`, which uses etcd without gossip, belongs to the cluster that `member` has described.
+[[nodiscard]] bool is_in_etcd_cluster(Client& task, Client& member, const cli::ClusterSnapshot& cluster);
 
 /// Works like Client::connect(), but also accepts a host with several shoals that all use one etcd prefix without
 /// gossip. Any of them can ask the sidecars. Returns the client to use, or nullopt after setting `failure`.
