@@ -6,13 +6,14 @@
 namespace shoal::share {
 namespace {
 
-// From the lowest bit upwards, a record has a hash of the command, a hash of the version, the bit for is_starting(),
-// and a counter. The hashes are short because a rule must fit into one gossip query, and because a command may hold
-// secrets.
+// From the lowest bit upwards, a record has a hash of the command, a hash of the version, the bits for is_starting()
+// and is_unjudged(), and a counter. The hashes are short because a rule must fit into one gossip query, and because a
+// command may hold secrets.
 constexpr unsigned kRecordHashBits = 20;
 constexpr std::uint64_t kRecordHashMask = (std::uint64_t{1} << kRecordHashBits) - 1;
 constexpr std::uint64_t kRecordStarting = std::uint64_t{1} << (2 * kRecordHashBits);
-constexpr std::uint64_t kRecordCountOne = 2 * kRecordStarting;
+constexpr std::uint64_t kRecordUnjudged = 2 * kRecordStarting;
+constexpr std::uint64_t kRecordCountOne = 2 * kRecordUnjudged;
 
 std::uint64_t hash_of_command(std::span<const std::string> command) {
   std::uint64_t hash = 0;
@@ -30,7 +31,13 @@ DeploymentRecord DeploymentRecord::next(const Share& version, std::span<const st
                           hash_of_command(command));
 }
 
-DeploymentRecord DeploymentRecord::ended() const { return DeploymentRecord(inherited().packed_ + kRecordCountOne); }
+DeploymentRecord DeploymentRecord::opened() const {
+  return DeploymentRecord((packed_ | kRecordUnjudged) + kRecordCountOne);
+}
+
+DeploymentRecord DeploymentRecord::ended() const {
+  return DeploymentRecord((inherited().packed_ & ~kRecordUnjudged) + kRecordCountOne);
+}
 
 DeploymentRecord DeploymentRecord::inherited() const { return DeploymentRecord(packed_ & ~kRecordStarting); }
 
@@ -44,6 +51,10 @@ bool DeploymentRecord::has_command(std::span<const std::string> command) const {
 
 bool DeploymentRecord::is_starting(const Share& version) const {
   return is_of(version) && (packed_ & kRecordStarting) != 0;
+}
+
+bool DeploymentRecord::is_unjudged(const Share& version) const {
+  return is_of(version) && (packed_ & kRecordUnjudged) != 0;
 }
 
 }  // namespace shoal::share

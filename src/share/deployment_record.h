@@ -18,7 +18,9 @@ class DeploymentRecord {
 
   /// Returns the record that follows this one, for a deployment that is about to start its tasks.
   [[nodiscard]] DeploymentRecord next(const Share& version, std::span<const std::string> command) const;
-  /// Returns the record that follows this one, for the same deployment after it has failed.
+  /// Returns the record that follows this one, for the same deployment while it has yet to judge its version.
+  [[nodiscard]] DeploymentRecord opened() const;
+  /// Returns the record that follows this one, for the same deployment after its version has passed or failed.
   [[nodiscard]] DeploymentRecord ended() const;
   /// Returns the record that the backend's next rule inherits.
   [[nodiscard]] DeploymentRecord inherited() const;
@@ -28,6 +30,8 @@ class DeploymentRecord {
   /// Returns true if the deployment is still starting this version: it has not failed, and the rule has not changed.
   /// The version's tasks then belong to that deployment, even if earlier tasks with the same tag were rolled back.
   [[nodiscard]] bool is_starting(const Share& version) const;
+  /// Returns true if the version has neither passed its probation nor failed. A change of the rule does not alter this.
+  [[nodiscard]] bool is_unjudged(const Share& version) const;
   [[nodiscard]] std::uint64_t packed() const { return packed_; }
 
  private:

@@ -8,6 +8,7 @@
 
 #include "app/cli/client/local_tasks.h"
 #include "app/cli/deploy_routes.h"
+#include "app/cli/etcd_tasks.h"
 #include "app/cli/rollout_check.h"
 #include "app/cli/rollout_driver.h"
 #include "app/cli/share_driver.h"
@@ -35,6 +36,8 @@ constexpr Duration kDeployPauseMost = 400ms;
 // Failed queries are retried for this long, because the member that we query may be restarting. Our systemd units
 // restart shoal after 1 s, and it then needs time to rejoin.
 constexpr Duration kDeployMemberWait = 10s;
+// The command says what it is waiting for once its queries have failed for this long.
+constexpr Duration kDeploySilenceMost = 1s;
 /// The user's command gets this long to exit after SIGTERM. It is then left running, so that a command which ignores
 /// the signal cannot block `shoal deploy`.
 constexpr Duration kCommandEndWait = 5s;
@@ -91,7 +94,9 @@ class DeployDriver {
 
   Result<cli::DeploySnapshot> fetch_patiently() {
     const Pace pace{kForever, kDeployPauseFirst, 1s, has_snapshot_ ? kDeployMemberWait : Duration{}};
-    const Result<bool> fetched = client_.poll(pace, [this]() -> Result<bool> {
+    const Instant tells_at = client_.host.now() + kDeploySilenceMost;
+    bool has_told = false;
+    const Result<bool> fetched = client_.poll(pace, [&]() -> Result<bool> {
       Result<cli::DeploySnapshot> seen = fetch();
       forward_output();
       if (seen.ok()) {
@@ -99,6 +104,9 @@ class DeployDriver {
       } else if (has_stopped_member_) {
         last_.cluster.members.clear();
       } else {
+        if (has_snapshot_ && client_.host.now() >= tells_at && !std::exchange(has_told, true)) {
+          pass_on({"wait", "waiting for the shoal that this command talks to (" + seen.error().message + ")"});
+        }
         return seen.error();
       }
       return true;
@@ -114,19 +122,22 @@ class DeployDriver {
     if (!shares.ok()) return shares.error();
     members_ = cluster->members;
     cli::DeploySnapshot seen{std::move(cluster.value()), std::move(shares.value()), {}};
-    if (cli::is_without_gossip(members_)) add_local_members(seen.cluster.members);
+    if (cli::is_without_gossip(members_)) add_local_members(seen.cluster);
     if (deployment_.needs_other_rules()) add_other_rules(seen);
     return seen;
   }
 
   /// Adds this host's tasks of the new version by querying their control sockets. etcd lists a task only once it is
   /// ready, so tasks that are starting or failing would otherwise be missed.
-  void add_local_members(std::vector<admin::Member>& members) {
-    local_new_tasks_.clear();
+  void add_local_members(cli::ClusterSnapshot& cluster) {
+    const std::set<std::string> known = std::exchange(local_new_tasks_, {});
     for (const LocalTask& task : local_tasks(client_, {})) {
-      const std::vector<admin::Member> own = client_.at(task.socket).members();
+      Client direct = client_.at(task.socket);
+      const std::vector<admin::Member> own = direct.members();
       if (!cli::is_without_gossip(own) || !cli::has_all_tags(own[0].tags, {share::tag_text(options_.tag)})) continue;
-      members.push_back(own[0]);
+      // A task is tested only once, because it would fail the test between writing its key and being listed.
+      if (!known.contains(task.socket) && !is_in_etcd_cluster(direct, client_, cluster)) continue;
+      cluster.members.push_back(own[0]);
       local_new_tasks_.insert(task.socket);
     }
   }
@@ -172,6 +183,7 @@ class DeployDriver {
     cli::ShareOptions share;
     share.backend = options_.backend;
     share.rule = step.shares;
+    share.is_of_deployment = true;
     share.may_precede_backend = step.is_first;
     share.clear = step.kind == Kind::kClearShare;
     // We ask for JSON and discard it, because the text form would mix its notes into the step's errors.
@@ -273,10 +285,14 @@ class DeployDriver {
             "listen on $PORT, or use `shoal renew --backend " +
                 options_.backend + "`"});
     }
+    if (std::string warning = deployment_.unjudged_warning(); !warning.empty() && end.exit_code != 0) {
+      tell({"note", std::move(warning)});
+    }
     if (cli::is_in_maintenance(last_.shares, options_.backend)) tell({"note", cli::maintenance_note(options_.backend)});
     const std::string message =
         end.message + "; " +
-        (is_outdated_ ? "it is not known which version serves now" : cli::serving_text(deployment_.serving()));
+        (is_outdated_ ? "it is not known which version serves now"
+                      : cli::serving_text(deployment_.serving(), last_.shares, options_.backend));
     if (client_.format.json || end.exit_code == 0) tell({"end", message}, end.result);
     return end.exit_code == 0 ? cli::Outcome() : cli::failed(end.exit_code, plain_text(message));
   }

@@ -68,6 +68,7 @@ class RolloutDriver {
         answer_(std::move(answer)) {}
 
   cli::Outcome run() {
+    notes_.warn_of_start(answer_);
     while (rollout_.phase() != Phase::kEnded) {
       const bool is_due = (rollout_.must_set_rule() || stop_.code != 0) && failing_since_ == kNever;
       pause(is_due ? Duration{} : next_pause());
@@ -251,7 +252,8 @@ class RolloutDriver {
   cli::Outcome finish(int exit_code, std::string_view result, std::string message) {
     if (command_.deployment_began_at) return {exit_code, {}, {std::move(message)}};
     const std::vector<std::string> serving = cli::serving_tags(answer_, command_.backend);
-    message += (failing_since_ == kNever ? "; " : "; at the last look, ") + cli::serving_text(serving);
+    message += (failing_since_ == kNever ? "; " : "; at the last look, ") +
+               cli::serving_text(serving, answer_, command_.backend);
     cli::Outcome out{exit_code, {}, notes_.gone_sidecars(answer_)};
     for (std::string& warning : cli::share_warnings(answer_)) out.errors.push_back(std::move(warning));
     if (client_.format.json || exit_code == 0)

@@ -7,6 +7,7 @@
 #include "base/safe_text.h"
 #include "cli/share/protection_notes.h"
 #include "cli/share/share_answer.h"
+#include "cli/share/share_checks.h"
 #include "cli/share/share_report.h"
 #include "config/text.h"
 
@@ -18,9 +19,9 @@ namespace {
 constexpr Duration kAbsentSidecarWait = 3s;
 
 /// Polls until all sidecars have applied `rule`, another command replaces it, or the timeout expires. `answer` is the
-/// response to the request that set the rule.
+/// response to the request that set the rule, and `before` is the state before it.
 cli::Outcome await_rule(const cli::ShareOptions& command, bool json, Client& client, const std::string& rule,
-                        admin::ShareAnswer answer) {
+                        const admin::ShareAnswer& before, admin::ShareAnswer answer) {
   const std::string stays = rule.empty() ? "the rule stays cleared" : "the rule stays set";
   client.host.say_if_interrupted(stays);
   const std::uint64_t version = answer.version;
@@ -48,6 +49,13 @@ cli::Outcome await_rule(const cli::ShareOptions& command, bool json, Client& cli
   }
   cli::Outcome out = cli::share_report(answer, pending, json);
   for (const std::string& note : cli::protection_notes(answer, command.backend)) out.errors.push_back("note: " + note);
+  if (!command.clear && !command.is_of_deployment) {
+    for (std::string& line : cli::warnings_before(command.rule, before, command.backend)) {
+      out.errors.push_back(std::move(line));
+    }
+    std::string unused = cli::unused_tag_warning(before, answer, command.backend);
+    if (!unused.empty()) out.errors.push_back(std::move(unused));
+  }
   if (answer.sidecars.empty() && !rule.empty()) {
     out.exit_code = 1;
     out.errors.push_back("no sidecar is left to apply it; " + stays);
@@ -97,7 +105,7 @@ cli::Outcome run_share(const cli::ShareOptions& command, bool json, Client& clie
   if (!rule.ok()) return cli::failed(rule.error());
   Result<admin::ShareAnswer> set = shares.set(rule.value(), before.version);
   if (!set.ok()) return cli::failed(set.error());
-  return await_rule(command, json, client, rule.value(), std::move(set.value()));
+  return await_rule(command, json, client, rule.value(), before, std::move(set.value()));
 }
 
 }  // namespace shoal::app

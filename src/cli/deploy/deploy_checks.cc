@@ -26,6 +26,10 @@ bool is_rejected(const admin::ShareAnswer& answer, const DeployOptions& options)
          !share::DeploymentRecord(memory.deployment).is_starting(options.tag);
 }
 
+bool is_unjudged(const admin::ShareAnswer& answer, const DeployOptions& options) {
+  return share::DeploymentRecord(memory_of(answer).deployment).is_unjudged(options.tag);
+}
+
 std::string why_tag_is_used(const DeployOptions& options, const admin::ShareAnswer& answer, const DeployTasks& tasks,
                             std::uint32_t count) {
   if (options.command.empty()) return {};
@@ -72,15 +76,20 @@ std::string why_no_steps(const DeployOptions& options, const admin::ShareAnswer&
 
 std::string marked_memory(const admin::ShareAnswer& answer, const DeployOptions& options, DeployMark mark) {
   share::RuleMemory memory = memory_of(answer);
-  const share::DeploymentRecord record(memory.deployment);
-  // A run without a command may be finishing a deployment that had one, and then keeps that deployment's record.
-  if (mark == DeployMark::kStarting && !(options.command.empty() && record.is_of(options.tag))) {
-    memory.deployment = record.next(options.tag, options.command).packed();
+  share::DeploymentRecord record(memory.deployment);
+  const bool was_unjudged = record.is_unjudged(options.tag);
+  if (mark == DeployMark::kStarting || mark == DeployMark::kSwitched) {
+    // A run without a command may be finishing a deployment that had one, and then keeps that deployment's command.
+    if (!options.command.empty() || !record.is_of(options.tag)) record = record.next(options.tag, options.command);
+    // A run that finds its version at 100% must not put it on probation anew.
+    const share::Rule rule = rule_in_force(answer, options.backend);
+    const bool has_all = rule.whole() != nullptr && rule.whole()->has_tag_of(options.tag);
+    if (was_unjudged || !has_all || mark == DeployMark::kSwitched) record = record.opened();
+  } else if (mark != DeployMark::kNone && (was_unjudged || record.is_starting(options.tag))) {
+    record = record.ended();
   }
-  if (mark == DeployMark::kRejected) {
-    memory.rolled_back |= bit_at_zero(answer, options);
-    if (record.is_starting(options.tag)) memory.deployment = record.ended().packed();
-  }
+  if (mark == DeployMark::kRejected) memory.rolled_back |= bit_at_zero(answer, options);
+  memory.deployment = record.packed();
   return share::to_text(memory);
 }
 

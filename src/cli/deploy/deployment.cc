@@ -1,17 +1,19 @@
 #include "cli/deploy/deployment.h"
 
 #include <algorithm>
+#include <set>
 
 #include "cli/deploy/rollback_plan.h"
 #include "cli/share/share_answer.h"
+#include "cli/steer/maintenance_verdict.h"
 #include "config/values.h"
 
 namespace shoal::cli {
 namespace {
 
 constexpr Duration kDeployProgressEvery = 15s;
-// A restarted sidecar gets this long to fetch the backend's rule from the tasks. After that, the rule counts as lost.
-constexpr Duration kRuleCatchUpTime = 10s;
+// A sidecar's report may be incomplete for a moment, so a deployment waits this long before it refuses to begin.
+constexpr Duration kSettleTime = 3s;
 
 bool is_viable_task(const DeployTask& task) { return task.is_viable(); }
 bool is_serving_new_task(const DeployTask& task) { return task.is_new() && task.gets_requests; }
@@ -45,22 +47,14 @@ void Deployment::on_snapshot(DeploySnapshot snapshot) {
   rule_ = rule_in_force(snapshot_.shares, options_.backend);
 }
 
-/// Returns true if the snapshot has an older revision of the rule than an earlier snapshot had. That happens while a
-/// restarted sidecar is still fetching the rule, and must not be taken for the work of another command.
-bool Deployment::is_snapshot_behind() {
-  behind_since_ = snapshot_.shares.version < newest_revision_ ? earlier(behind_since_, now_) : kNever;
-  if (behind_since_ != kNever && now_ - behind_since_ < kRuleCatchUpTime) return true;
-  newest_revision_ = snapshot_.shares.version;
-  return false;
-}
-
 DeployStep Deployment::next(Instant now) {
   now_ = now;
-  if (is_snapshot_behind()) return {};
-  for (const DeployTask& task : tasks_) {
-    if (task.is_new() && (task.is_healthy || !is_on_probation_)) judge_.watch(task.name);
+  if (!options_.rolls_back && phase_ <= Phase::kConfirming) {
+    if (std::string line = sidecars_.take_absence(now, snapshot_.shares); !line.empty()) tell("wait", std::move(line));
   }
-  judge_.on_snapshot(now, snapshot_.cluster);
+  if (sidecars_.is_behind(now, snapshot_.shares)) return {};
+  probation_.on_snapshot(now, tasks_, snapshot_.cluster);
+  way_back_.on_snapshot(snapshot_);
   switch (phase_) {
     case Phase::kBeginning: return begin();
     case Phase::kStaging: return start_tasks();
@@ -99,10 +93,16 @@ std::vector<std::string> Deployment::serving() const {
   return {tags.begin(), tags.end()};
 }
 
+std::string Deployment::unjudged_warning() const {
+  if (!way_back_.exists() || has_verdict_) return {};
+  return tag() + " has not passed its probation, and nothing watches it now; run this command again to judge it, or " +
+         rollback_command() + " to return to the old version";
+}
+
 // ---- Before requests are switched to the new version
 
 std::optional<DeployStep> Deployment::await_sidecars() {
-  const SidecarWait::Verdict verdict = sidecar_wait_.judge(now_, snapshot_.shares);
+  const SidecarWait::Verdict verdict = sidecars_.await_all(now_, snapshot_.shares);
   if (verdict == SidecarWait::Verdict::kProceed) return std::nullopt;
   if (verdict == SidecarWait::Verdict::kWait) return DeployStep();
   const std::string why = "a deployment needs all sidecars (" + unreached_text(snapshot_.shares) + ")";
@@ -119,15 +119,15 @@ DeployStep Deployment::begin() {
   // Wait for every sidecar's server list, because a missing list could make the backend look empty.
   for (const admin::SidecarServers& sidecar : snapshot_.cluster.sidecars) {
     if (sidecar.error.empty()) continue;
-    if (!has_held(true, kServingTime)) return {};
+    if (!has_held(true, kSettleTime)) return {};
     return refuse("a deployment needs all sidecars (" + sidecar.name + ": " + sidecar.error + ")");
   }
   if (const std::string why = why_no_steps(options_, snapshot_.shares, tasks_); !why.empty()) {
-    return has_held(true, kServingTime) ? refuse(why) : DeployStep();
+    return has_held(true, kSettleTime) ? refuse(why) : DeployStep();
   }
   first_rule_ = rule_;
+  old_ = OldTasks(tasks_);
   for (const DeployTask& task : tasks_) {
-    if (task.is_old()) old_versions_.insert(task.version);
     was_serving_ = was_serving_ || is_serving_new_task(task) ||
                    (task.is_new() && task.has_share && rule_.find(options_.tag) != nullptr);
   }
@@ -136,12 +136,17 @@ DeployStep Deployment::begin() {
     return refuse(why);
   }
   was_rejected_ = is_rejected(snapshot_.shares, options_);
+  if (was_serving_ && !has_amount(0) && is_unjudged(snapshot_.shares, options_)) way_back_.resume(snapshot_);
+  if (is_in_maintenance(snapshot_.shares, options_.backend) && !old_.versions().empty()) {
+    tell("note", "during the maintenance no request can test " + tag() + ", so the old tasks will stay on standby");
+  }
   watch_.emplace(options_, count_, tasks_, unix_ms_);
   enter(Phase::kStaging);
-  if (rule_.empty() && old_versions_.empty() && !was_serving_ && !options_.command.empty())
+  if (rule_.empty() && old_.versions().empty() && !was_serving_ && !options_.command.empty())
     return stage_first_version();
-  return was_serving_ || is_unknown_backend(snapshot_.shares, options_.backend) || old_versions_.empty() ? start_tasks()
-                                                                                                         : stage();
+  return was_serving_ || is_unknown_backend(snapshot_.shares, options_.backend) || old_.versions().empty()
+             ? start_tasks()
+             : stage();
 }
 
 std::uint32_t Deployment::count_replaced_tasks() const {
@@ -160,8 +165,8 @@ DeployStep Deployment::stage() {
   // Setting the new version to 0% is not enough, because a new task with a mistyped tag would still get requests. So
   // also pin the old version at 100%.
   share::Share old;
-  if (rule_.whole() == nullptr && old_versions_.size() == 1 &&
-      share::parse_tag(std::string(options_.tag.tag.view()) + "=" + *old_versions_.begin(), old).empty() &&
+  if (rule_.whole() == nullptr && old_.versions().size() == 1 &&
+      share::parse_tag(std::string(options_.tag.tag.view()) + "=" + *old_.versions().begin(), old).empty() &&
       rule_.find(old) == nullptr) {
     staged_.shares.push_back({old.tag, old.value, share::kWhole});
   }
@@ -188,7 +193,7 @@ DeployStep Deployment::start_tasks() {
   // An interrupted earlier run may have started tasks that have not joined yet, so wait before starting more. The sign
   // of an earlier run is that the traffic-splitting rule already names the new version. A deployment to a backend
   // that has a rule but no tasks leaves no such sign. In that case, always wait.
-  const bool may_be_rerun = first_rule_.find(options_.tag) != nullptr || (old_versions_.empty() && !is_first_);
+  const bool may_be_rerun = first_rule_.find(options_.tag) != nullptr || (old_.versions().empty() && !is_first_);
   if (starts && may_be_rerun && now_ - entered_at_ < StartWatch::kJoinTime) return {};
   enter(Phase::kStarting);
   DeployStep step = starts ? start_command() : DeployStep();
@@ -211,10 +216,10 @@ DeployStep Deployment::start_command() {
 }
 
 DeployStep Deployment::await_tasks() {
-  if (step_error_.code != 0) return fail(step_error_.message);
+  if (step_error_.code != 0) return fail_to_start(step_error_.message);
   if (is_overtaken()) return give_way();
   if (const std::string why = find_failure(); !why.empty()) {
-    if (has_run_command_ || options_.command.empty()) return fail(why);
+    if (has_run_command_ || options_.command.empty() || way_back_.exists()) return fail_to_start(why);
     tell("note", why + "; it was left from an earlier attempt");
     return start_command();
   }
@@ -225,12 +230,17 @@ DeployStep Deployment::await_tasks() {
   if (missing.empty()) return {};
   if (now_ - entered_at_ >= options_.longest_wait()) {
     keeps_healthy_ = true;
-    return fail("timed out after " + config::duration_text(options_.longest_wait()) + " (--timeout): " + missing +
-                (command_runs_ ? "; the command has not ended" : ""));
+    return fail_to_start("timed out after " + config::duration_text(options_.longest_wait()) +
+                         " (--timeout): " + missing + (command_runs_ ? "; the command has not ended" : ""));
   }
   const bool is_about_to_fail = watch_ && !watch_->mistake().empty();
   if (!is_about_to_fail && now_ - told_at_ >= kDeployProgressEvery) tell("wait", missing);
   return {};
+}
+
+/// An earlier run may have made the switch, in which case the requests must return to the old version.
+DeployStep Deployment::fail_to_start(const std::string& why) {
+  return way_back_.exists() ? switch_back(why) : fail(why);
 }
 
 std::string Deployment::find_failure() {
@@ -241,18 +251,14 @@ std::string Deployment::find_failure() {
 /// A new task can get requests before the switch: in its other backends, or if an earlier run has made the switch. The
 /// judge's other verdicts are dropped, because StartWatch knows which failures count at this stage.
 std::string Deployment::find_failed_requests() {
-  const std::optional<Casualty> casualty = judge_.casualty();
-  if (!casualty) return {};
-  if (casualty->kind == Casualty::Kind::kFailsRequests && count_where(tasks_, is_healthy_old_task) > 0) {
-    return find_casualty();
-  }
-  judge_.forget(casualty->task);
+  if (probation_.fails_requests() && count_where(tasks_, is_healthy_old_task) > 0) return probation_.casualty();
+  probation_.pardon();
   return {};
 }
 
 std::string Deployment::find_casualty() const {
-  const std::optional<Casualty>& casualty = judge_.casualty();
-  return casualty ? "the new task " + casualty->task + " " + casualty->what : command_failure();
+  const std::string casualty = probation_.casualty();
+  return casualty.empty() ? command_failure() : casualty;
 }
 
 std::string Deployment::command_failure() const {
@@ -283,13 +289,8 @@ bool Deployment::is_overtaken() const {
 
 DeployStep Deployment::switch_over() {
   const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
-  version_before_switch_ = snapshot_.shares.version;
-  if (has_old && (is_first_ || !has_amount(share::kWhole))) {
-    if (rule_.whole() != nullptr && !is_first_) way_back_.shares.push_back(*rule_.whole());
-    way_back_.shares.push_back({options_.tag.tag, options_.tag.value, 0});
-    way_back_.moves_clients = !options_.keeps_clients;
-  }
-  begin_probation();
+  way_back_.on_switch(snapshot_, has_old && (is_first_ || !has_amount(share::kWhole)));
+  probation_.begin(tasks_);
   if (options_.has_steps && has_old) {
     enter(Phase::kRollingOut);
     return {DeployStep::Kind::kRollOut};
@@ -300,17 +301,9 @@ DeployStep Deployment::switch_over() {
   tell("switch", "switching to " + tag());
   DeployStep step{DeployStep::Kind::kSetShares};
   step.shares.shares.push_back({options_.tag.tag, options_.tag.value, share::kWhole});
+  // Until now, a backend without a rule had no place for the deployment's record.
+  if (rule_.empty() && has_old) step.mark = DeployMark::kSwitched;
   return step;
-}
-
-/// The judge takes over from StartWatch, which has dealt with all failures so far. Some of the tasks that have the new
-/// tag may be failing leftovers of an earlier attempt, so only the healthy ones are judged.
-void Deployment::begin_probation() {
-  judge_.begin_again();
-  is_on_probation_ = true;
-  for (const DeployTask& task : tasks_) {
-    if (task.has_new_tag && !task.is_healthy) judge_.forget(task.name);
-  }
 }
 
 DeployStep Deployment::after_switch() {
@@ -318,80 +311,76 @@ DeployStep Deployment::after_switch() {
   const bool is_unconfirmed = phase_ == Phase::kSwitching && step_error_.code < 128 && has_amount(share::kWhole);
   if (step_error_.code != 0 && !is_unconfirmed) return leave_unfinished(step_error_.message, step_error_.code);
   enter(Phase::kConfirming);
-  if (options_.probation > kServingTime && count_where(tasks_, is_healthy_old_task) > 0) {
+  if (options_.probation > Probation::kServingTime && count_where(tasks_, is_healthy_old_task) > 0) {
     tell("wait", "watching the new tasks for " + config::duration_text(*options_.probation) + " (--probation)");
   }
   return confirm();
 }
 
 DeployStep Deployment::after_rollout() {
-  const bool is_rolled_back = has_amount(0) && snapshot_.shares.version != version_before_switch_;
+  const bool is_rolled_back = has_amount(0) && snapshot_.shares.version != way_back_.revision_before_switch();
   if (step_error_.code == kExitFailed && is_rolled_back) return fail(step_error_.message);
-  begin_probation();  // The gradual rollout has already judged what has happened up to this point.
+  probation_.begin(tasks_);  // The gradual rollout has already judged what has happened up to this point.
   return after_switch();
 }
 
 DeployStep Deployment::confirm() {
   if (!has_amount(share::kWhole)) return give_way();
   if (const std::string why = find_casualty(); !why.empty()) return switch_back(why);
-  // The old tasks may restart during the probation, which must not end it.
-  const bool has_old = !way_back_.empty() || count_where(tasks_, is_healthy_old_task) > 0;
-  const Duration probation = has_old ? std::max(options_.probation.value_or(Duration{}), kServingTime) : Duration{};
   const std::vector<PendingSidecar> pending =
       pending_sidecars(snapshot_.shares, options_.backend, snapshot_.shares.version);
   std::string missing = why_not_ready();
   if (missing.empty() && count_where(tasks_, is_serving_new_task) < count_) missing = "the new tasks get no requests";
-  const bool may_hang = has_old && judge_.awaits_answer() && now_ - entered_at_ < probation + ChangeJudge::kAnswerWait;
-  if (has_held(missing.empty(), probation) && pending.empty() && !may_hang) return stop_old();
-  if (now_ - entered_at_ < std::max(probation, kServingTime) + kServingTimeout) return {};
+  // The old tasks may restart during the probation, which must not end it.
+  const bool has_old = way_back_.exists() || count_where(tasks_, is_healthy_old_task) > 0;
+  switch (probation_.judge(
+      now_, {has_old, missing.empty(), pending.empty(), is_in_maintenance(snapshot_.shares, options_.backend)})) {
+    case Probation::Verdict::kRunning: return {};
+    case Probation::Verdict::kPassed: return stop_old();
+    case Probation::Verdict::kUntested: return keep_untested();
+    case Probation::Verdict::kOverdue: break;
+  }
   if (!pending.empty()) return leave_unfinished("a sidecar has not switched (" + to_text(pending[0]) + ")");
-  return missing.empty() ? DeployStep() : switch_back(missing);
+  return switch_back(missing);
 }
 
 DeployStep Deployment::switch_back(const std::string& why) {
-  // Without a healthy old task, the new tasks must keep running, because they serve until an old one is back.
-  keeps_healthy_ = count_where(tasks_, is_healthy_old_task) == 0;
-  if (keeps_healthy_ && way_back_.empty()) return leave_unfinished(why);
-  // If this run did not make the switch, the new version may have been serving for days. A few seconds of observation
-  // do not justify an automatic rollback.
-  if (way_back_.empty()) {
-    return leave_unfinished(why + "; `shoal deploy " + options_.backend + " --rollback` returns to the old version");
+  const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
+  if (!way_back_.exists()) {
+    return leave_unfinished(has_old ? why + "; " + rollback_command() + " returns to the old version" : why);
   }
+  // Without a healthy old task, the new tasks must keep running, because they serve until an old one is back.
+  keeps_healthy_ = keeps_healthy_ || !has_old;
   static_cast<void>(fail(why));
   tell("rollback", "switching back to the old version");
-  return {DeployStep::Kind::kSetShares, way_back_};
+  return {DeployStep::Kind::kSetShares, way_back_.shares()};
 }
 
 // ---- Stopping the old version
 
 DeployStep Deployment::stop_old() {
   enter(Phase::kStoppingOld);
-  if (options_.keeps_old) return after_stop();
-  std::set<std::string> taken_over;
-  for (const DeployTask& task : tasks_) {
-    if (task.is_new()) taken_over.insert(task.served_backends.begin(), task.served_backends.end());
+  has_verdict_ = true;
+  if (!options_.keeps_old) {
+    for (std::string& note : old_.choose(tasks_)) tell("note", std::move(note));
   }
-  DeployStep step{DeployStep::Kind::kStopTasks};
-  for (const DeployTask& task : tasks_) {
-    if (!task.runs || !task.is_in_backend || task.has_new_tag) continue;
-    const auto needed = std::find_if(task.backends.begin(), task.backends.end(),
-                                     [&taken_over](const std::string& name) { return !taken_over.contains(name); });
-    if (task.is_backup) {
-      tell("note", task.name + " keeps running, because it is a backup");
-    } else if (needed != task.backends.end()) {
-      tell("note", task.name + " keeps running, because no new task serves its other backend " + *needed);
-    } else if (old_versions_.contains(task.version)) {
-      // Stop only versions that existed when this deployment began. A later version belongs to the next deployment.
-      step.tasks.push_back(task.name);
-    }
-  }
-  if (step.tasks.empty()) return after_stop();
+  const DeployMark mark = is_unjudged(snapshot_.shares, options_) ? DeployMark::kPassed : DeployMark::kNone;
+  if (old_.chosen().empty()) return mark == DeployMark::kNone ? after_stop() : DeployStep{.mark = mark};
   if (const std::string unreached = unreached_text(snapshot_.shares); !unreached.empty()) {
     return leave_unfinished("a HAProxy may still need the old tasks (" + unreached + ")");
   }
-  tell("stop", "stopping the old tasks: " + first_few_text(step.tasks));
-  stopped_ = step.tasks;
-  return step;
+  tell("stop", "stopping the old tasks: " + first_few_text(old_.chosen()));
+  return {.kind = DeployStep::Kind::kStopTasks, .tasks = old_.chosen(), .mark = mark};
+}
+
+/// Deploying during a maintenance is usual, so it succeeds. But the old tasks are the only way back, so they stay, and
+/// the record says that the version has still to be judged.
+DeployStep Deployment::keep_untested() {
+  tell("note", "the maintenance has kept all requests from " + tag() +
+                   ", so the old tasks stand by. After the maintenance, run this command again to judge the new tasks" +
+                   (options_.keeps_old ? "" : " and stop the old ones") + "; " + rollback_command() +
+                   " returns to the old version");
+  return finish(0, "done", "deployed " + tag() + " on " + tasks_text(count_where(tasks_, is_serving_new_task)));
 }
 
 DeployStep Deployment::after_stop() {
@@ -399,19 +388,14 @@ DeployStep Deployment::after_stop() {
     return finish(step_error_.code, "unfinished",
                   tag() + " is deployed, but not all old tasks have stopped: " + step_error_.message);
   }
-  if (const std::string why = find_casualty(); judge_.casualty() && !stopped_.empty()) {
+  const bool has_stopped = !old_.chosen().empty();
+  if (const std::string why = probation_.casualty(); !why.empty() && has_stopped) {
     return finish(kExitFailed, "failed", tag() + " was deployed and the old tasks have stopped, but " + why);
   }
-  std::vector<std::string> restarted;
-  for (const DeployTask& task : tasks_) {
-    if (!task.is_old() || !task.is_member || !old_versions_.contains(task.version)) continue;
-    if (std::binary_search(stopped_.begin(), stopped_.end(), task.name) || (watch_ && watch_->is_newcomer(task))) {
-      restarted.push_back(task.name);
-    }
-  }
-  if (!stopped_.empty() && restarted.empty() && !has_held(true, StartWatch::kJoinTime)) return {};
+  const std::vector<std::string> restarted = watch_ ? old_.restarted(tasks_, *watch_) : std::vector<std::string>();
+  if (has_stopped && restarted.empty() && !has_held(true, StartWatch::kJoinTime)) return {};
   if (options_.keeps_old && count_where(tasks_, is_healthy_old_task) > 0) {
-    tell("note", "the old tasks stand by; `shoal deploy " + options_.backend + " --rollback` returns to them");
+    tell("note", "the old tasks stand by; " + rollback_command() + " returns to them");
   } else if (!restarted.empty()) {
     tell("note", "old tasks were started again and stand by (" + first_few_text(restarted) +
                      "); stop them in their service manager");
@@ -446,6 +430,7 @@ DeployStep Deployment::after_rollback() {
 
 DeployStep Deployment::fail(const std::string& why) {
   tell("failure", why);
+  has_verdict_ = true;
   end_ = {kExitFailed, "failed", tag() + " was not deployed: " + why};
   enter(Phase::kFailing);
   return {};
@@ -460,7 +445,7 @@ DeployStep Deployment::stop_new() {
   is_rejecting_ = has_amount(0) && !(keeps_healthy_ && count_where(tasks_, is_kept) > 0);
   // A HAProxy that has missed the switch back has no other servers in rotation.
   if (const std::string unreached = unreached_text(snapshot_.shares);
-      !unreached.empty() && version_before_switch_ != 0) {
+      !unreached.empty() && way_back_.may_have_switched()) {
     end_.message += "; the new tasks keep running, because a HAProxy may still use them (" + unreached + ")";
     return {.mark = rejection()};
   }
@@ -505,6 +490,7 @@ DeployStep Deployment::refuse(const std::string& why) {
 }
 
 DeployStep Deployment::give_way() {
+  has_verdict_ = true;
   return finish(kExitFailed, "replaced",
                 "another command has " + (rule_.empty() ? "cleared the rule" : "set the rule " + to_text(rule_)) +
                     ", so the deployment of " + tag() + " ends here; no task was stopped");
@@ -527,18 +513,13 @@ DeployStep Deployment::finish(int exit_code, std::string_view result, std::strin
 void Deployment::enter(Phase phase) {
   phase_ = phase;
   entered_at_ = now_;
-  holds_since_ = kNever;
+  held_ = {};
   step_error_ = {};
 }
 
 void Deployment::tell(std::string_view event, std::string message) {
   told_at_ = now_;
   news_.push_back({event, std::move(message)});
-}
-
-bool Deployment::has_held(bool condition, Duration time) {
-  holds_since_ = condition ? earlier(holds_since_, now_) : kNever;
-  return condition && now_ - holds_since_ >= time;
 }
 
 bool Deployment::has_amount(std::uint16_t amount) const {

@@ -11,13 +11,13 @@
 //   4. Stop the old tasks.
 //
 // Progress can be read from the rule and the tasks, so a second run skips the steps that the first run completed.
+// The rule's memory tells it whether the new version has still to pass its probation (share/deployment_record.h).
 // Setting a share moves it to the end of the rule. If two deployments run at once, the deployment whose share is not
 // last gives up.
 #pragma once
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -28,10 +28,13 @@
 #include "cli/deploy/deploy_checks.h"
 #include "cli/deploy/deploy_options.h"
 #include "cli/deploy/deploy_tasks.h"
+#include "cli/deploy/old_tasks.h"
+#include "cli/deploy/probation.h"
+#include "cli/deploy/sidecar_watch.h"
 #include "cli/deploy/start_watch.h"
-#include "cli/judge/change_judge.h"
+#include "cli/deploy/streak.h"
+#include "cli/deploy/way_back.h"
 #include "cli/outcome.h"
-#include "cli/share/absent_sidecars.h"
 
 namespace shoal::cli {
 
@@ -76,11 +79,6 @@ class Deployment {
   /// foreground, and proceed. With a much shorter time, requests could switch just before the command reports a
   /// failure.
   static constexpr Duration kForegroundTime = 5s;
-  /// The new tasks must serve for the probation, and at least for this long, before the old tasks are stopped.
-  static constexpr Duration kServingTime = 3s;
-  /// The deployment gives up if the new tasks do not serve at every sidecar this long after the probation should have
-  /// ended. With a much shorter time, a slow HAProxy reload would fail a good deployment.
-  static constexpr Duration kServingTimeout = 17s;
 
   /// `unix_ms` is the current wall-clock time.
   Deployment(const DeployOptions& options, std::int64_t unix_ms) : options_(options), unix_ms_(unix_ms) {}
@@ -102,6 +100,9 @@ class Deployment {
   [[nodiscard]] bool needs_other_rules() const { return phase_ == Phase::kStarting; }
   /// Returns the versions that receive requests in the latest snapshot, such as "version=v2" (see serving_tags()).
   [[nodiscard]] std::vector<std::string> serving() const;
+  /// Returns a warning for a command that ends early, if the new version may have requests that nothing has judged.
+  /// Otherwise returns "".
+  [[nodiscard]] std::string unjudged_warning() const;
 
  private:
   enum class Phase : std::uint8_t {
@@ -137,9 +138,10 @@ class Deployment {
   DeployStep stage_first_version();
   DeployStep start_command();
   DeployStep switch_over();
-  void begin_probation();
   DeployStep switch_back(const std::string& why);
   DeployStep stop_old();
+  DeployStep keep_untested();
+  DeployStep fail_to_start(const std::string& why);
   DeployStep fail(const std::string& why);
   DeployStep refuse(const std::string& why);
   DeployStep give_way();
@@ -148,8 +150,8 @@ class Deployment {
 
   void enter(Phase phase);
   void tell(std::string_view event, std::string message);
-  /// Returns true once `condition` has been true at every call for `time`.
-  [[nodiscard]] bool has_held(bool condition, Duration time);
+  /// Returns true once `condition` has been true for `time` in this phase.
+  [[nodiscard]] bool has_held(bool condition, Duration time) { return held_.has_lasted(now_, condition, time); }
   /// Returns why the new version has failed before the switch, or an empty string.
   [[nodiscard]] std::string find_failure();
   [[nodiscard]] std::string find_failed_requests();
@@ -161,8 +163,8 @@ class Deployment {
   [[nodiscard]] std::string why_not_ready() const;
   [[nodiscard]] std::uint32_t count_replaced_tasks() const;
   [[nodiscard]] bool is_overtaken() const;
-  [[nodiscard]] bool is_snapshot_behind();
   [[nodiscard]] bool has_amount(std::uint16_t amount) const;
+  [[nodiscard]] std::string rollback_command() const { return "`shoal deploy " + options_.backend + " --rollback`"; }
   [[nodiscard]] std::string tag() const { return share::tag_text(options_.tag); }
 
   const DeployOptions& options_;
@@ -176,7 +178,6 @@ class Deployment {
 
   // These fields describe the cluster at the start of the deployment.
   share::Rule first_rule_;
-  std::set<std::string> old_versions_;
   std::uint32_t count_ = 0;
   bool was_serving_ = false;   // This is true if the new version was already receiving requests.
   bool was_rejected_ = false;  // This is true if the new version was rolled back, so that its tasks are leftovers.
@@ -184,19 +185,16 @@ class Deployment {
 
   Phase phase_ = Phase::kBeginning;
   Instant entered_at_{};
-  Instant holds_since_ = kNever;
+  Streak held_;
   Instant told_at_{};
-  std::uint64_t newest_revision_ = 0;
-  Instant behind_since_ = kNever;
-  SidecarWait sidecar_wait_;
+  SidecarWatch sidecars_;
   std::optional<StartWatch> watch_;
-  ChangeJudge judge_;
-  bool is_on_probation_ = false;
+  Probation probation_{options_.probation.value_or(Duration{})};
+  WayBack way_back_{options_};
+  OldTasks old_;
   // These are the shares that the first step set. The last share names the version being deployed or rolled back.
   share::Rule staged_;
-  share::Rule way_back_;  // Setting these shares undoes the switch. This is empty unless this run made the switch.
-  std::uint64_t version_before_switch_ = 0;
-  std::vector<std::string> stopped_;  // These old tasks were told to stop.
+  bool has_verdict_ = false;  // This is true once the new version has passed or failed, or another command took over.
   bool has_run_command_ = false;
   bool command_runs_ = false;
   int command_status_ = 0;

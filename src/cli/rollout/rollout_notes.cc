@@ -6,6 +6,7 @@
 #include "base/safe_text.h"
 #include "cli/share/protection_notes.h"
 #include "cli/share/share_answer.h"
+#include "cli/share/share_checks.h"
 #include "cli/steer/maintenance_verdict.h"
 
 namespace shoal::cli {
@@ -32,6 +33,15 @@ void RolloutNotes::on_snapshot(const admin::ShareAnswer& answer, const share::Ro
   }
   if (snapshot.is_applied && snapshot.sidecars[0].new_side.healthy > 0)
     fleet_.new_tasks = snapshot.sidecars[0].new_side.healthy;
+}
+
+void RolloutNotes::warn_of_start(const admin::ShareAnswer& before) {
+  share::Rule change;
+  change.shares.push_back({command_.tag.tag, command_.tag.value, plan_.steps[0]});
+  admin::ShareAnswer state = before;
+  // `shoal deploy` has checked already that the tasks of a rolled-back version are new ones.
+  if (command_.deployment_began_at) state.memory.reset();
+  for (std::string& warning : warnings_before(change, state, command_.backend)) keep_once(notes_, std::move(warning));
 }
 
 void RolloutNotes::warn_of_step(std::size_t step) {

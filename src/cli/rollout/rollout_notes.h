@@ -17,6 +17,8 @@ class RolloutNotes {
   RolloutNotes(const RolloutOptions& command, const share::RolloutPlan& plan, const share::Fleet& fleet)
       : command_(command), plan_(plan), fleet_(fleet) {}
 
+  /// Call this before the first change of the rule.
+  void warn_of_start(const admin::ShareAnswer& before);
   void on_snapshot(const admin::ShareAnswer& answer, const share::RolloutSnapshot& snapshot);
   /// Adds a warning if, at the given step, a new task would get more than twice the load that an old task had.
   void warn_of_step(std::size_t step);

@@ -4,12 +4,10 @@
 
 #include "admin/haproxies.h"
 #include "base/safe_text.h"
+#include "cli/deploy/deploy_tasks.h"
 
 namespace shoal::cli {
-namespace {
 
-/// Returns true if the sidecars report that no task has the tag in `share`, such as version=v2. A sidecar counts only
-/// the tags that its traffic-splitting rule mentions, so the result is false if no sidecar's rule has this tag yet.
 bool has_no_tasks(const share::Share& share, const admin::ShareAnswer& answer, std::string_view backend) {
   const std::string tag = share::tag_text(share);
   bool is_known = false;
@@ -24,8 +22,6 @@ bool has_no_tasks(const share::Share& share, const admin::ShareAnswer& answer, s
   }
   return is_known;
 }
-
-}  // namespace
 
 const admin::BackendShares* backend_at(const admin::SidecarShares& sidecar, std::string_view backend) {
   for (const admin::BackendShares& each : sidecar.backends) {
@@ -138,11 +134,21 @@ std::vector<std::string> share_warnings(const admin::ShareAnswer& answer) {
   return lines;
 }
 
-std::string serving_text(const std::vector<std::string>& tags) {
+std::string serving_text(const std::vector<std::string>& tags, const admin::ShareAnswer& answer,
+                         std::string_view backend) {
+  if (tags.empty()) return "no task is known to serve this backend";
   std::string text;
   for (const std::string& tag : tags)
-    text.append(text.empty() ? "" : " and ").append(tag == kOthersText ? "the other tasks" : tag);
-  return text.empty() ? "no task is known to serve this backend" : "serving now: " + text;
+    text.append(text.empty() ? "serving now: " : " and ").append(tag == kOthersText ? "the other tasks" : tag);
+  std::vector<std::string> unread = answer.lost;
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, backend);
+    // A sidecar that has not read HAProxy's table knows no algorithm, and reports the file that it has written.
+    const bool lacks_table = shares != nullptr && !shares->is_counted && shares->algorithm.empty();
+    if (!sidecar.error.empty() || lacks_table) unread.push_back(sidecar.name);
+  }
+  if (unread.empty()) return text;
+  return text + ", except perhaps at " + plain_text(first_few_text(unread)) + ", where HAProxy could not be asked";
 }
 
 std::vector<std::string> to_texts(const std::vector<PendingSidecar>& sidecars) {

@@ -19,6 +19,10 @@ namespace shoal::cli {
 /// Returns true if at least one sidecar responded, and no sidecar that responded has the backend.
 [[nodiscard]] bool is_unknown_backend(const admin::ShareAnswer& answer, std::string_view backend);
 
+/// Returns true if the sidecars report that no task has the tag in `share`, such as version=v2. A sidecar counts only
+/// the tags that its traffic-splitting rule mentions, so the result is false if no sidecar's rule has this tag yet.
+[[nodiscard]] bool has_no_tasks(const share::Share& share, const admin::ShareAnswer& answer, std::string_view backend);
+
 /// A PendingSidecar is a sidecar that has not applied a rule.
 struct PendingSidecar {
   std::string name;
@@ -47,8 +51,10 @@ inline constexpr std::string_view kOthersText = "(others)";
 /// Returns the sorted tags, such as "version=v2", of the tasks that get requests from at least one HAProxy. kOthersText
 /// stands for tasks whose version the sidecars do not report.
 [[nodiscard]] std::vector<std::string> serving_tags(const admin::ShareAnswer& answer, std::string_view backend);
-/// Returns a text such as "serving now: version=v1 and version=v2".
-[[nodiscard]] std::string serving_text(const std::vector<std::string>& tags);
+/// Returns a text such as "serving now: version=v1 and version=v2". The text also names the sidecars for which `answer`
+/// does not show HAProxy's own table, because their HAProxies may serve another version.
+[[nodiscard]] std::string serving_text(const std::vector<std::string>& tags, const admin::ShareAnswer& answer,
+                                       std::string_view backend);
 
 /// Returns the sidecars' warnings as lines for stderr, without duplicates.
 [[nodiscard]] std::vector<std::string> share_warnings(const admin::ShareAnswer& answer);

@@ -55,7 +55,7 @@ void tell_who_serves(const ShareOptions& command, const admin::ShareAnswer& answ
         "warning: " + tag +
         " has 0% and still gets requests, because too few other tasks are healthy; start those before you stop it");
   }
-  if (!json) out.errors.push_back(serving_text(serving));
+  if (!json) out.errors.push_back(serving_text(serving, answer, command.backend));
 }
 
 }  // namespace shoal::cli

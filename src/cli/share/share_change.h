@@ -20,6 +20,7 @@ struct ShareOptions {
   share::Rule rule;
   bool clear = false;
   bool moves_clients = false;
+  bool is_of_deployment = false;     // `shoal deploy` makes its own checks.
   bool may_precede_backend = false;  // A first deployment sets its rule before a proxy has created the backend.
   // We wait this long for the sidecar beside each HAProxy to apply the rule. The margin is wide: in a benchmark,
   // switching 100 servers under load took a median of 34 to 38 ms.

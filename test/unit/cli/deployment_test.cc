@@ -69,6 +69,7 @@ struct Site {
     out.shares.sidecars.emplace_back().remembers_deployments = true;
     admin::BackendShares& shares = out.shares.sidecars[0].backends.emplace_back();
     shares.is_counted = true;
+    if (is_in_maintenance) shares.is_in_maintenance = true;
     shares.backend = "web";
     shares.exists = !tasks.empty();
     shares.version = out.shares.version = steps.size();
@@ -129,6 +130,7 @@ struct Site {
   int command_status = 0;  // A negative status means that the start command never exits.
   int rollout_status = 0;
   int switch_status = 0;
+  bool is_in_maintenance = false;
   const char* rule_after_rollout = "v=2 100%";
   std::function<void(DeploySnapshot&)> meanwhile;
   share::Rule rule;
@@ -388,6 +390,43 @@ TEST_CASE_FIXTURE(Site, "a restarted sidecar that lacks the rule for a moment do
   };
   CHECK(deploy() == "failed");
   CHECK(to_text(rule) == "v=2 0% move-clients");
+}
+
+TEST_CASE_FIXTURE(Site, "a second run takes back a version that the first run has left unjudged") {
+  CHECK(deploy(3) == "interrupted");
+  memory.previous = share::version_id("v", "1");
+  Duration fails_at = 1s;
+  SUBCASE("it fails before the new probation") {}
+  SUBCASE("it fails in the new probation") { fails_at = 4s; }
+  meanwhile = [&](DeploySnapshot&) {
+    if (elapsed == fails_at) task("new").failure = kExit3;
+  };
+  CHECK(deploy() == "failed");
+  CHECK(to_text(rule) == "v=1 100% v=2 0% move-clients");
+  CHECK(std::count(steps.begin(), steps.end(), "start") == 1);
+  CHECK_FALSE(task("new").is_alive);
+}
+
+TEST_CASE_FIXTURE(Site, "a second run does not take back a version that has passed") {
+  options.keeps_old = true;
+  CHECK(deploy() == "done");
+  meanwhile = [this](DeploySnapshot&) {
+    if (elapsed == 4s) task("new").failure = kExit3;
+  };
+  CHECK(deploy() == "unfinished");
+  CHECK(has_switched());
+}
+
+TEST_CASE_FIXTURE(Site, "the time in a maintenance does not count for the probation") {
+  options.probation = 10s;
+  Duration ends_at = 1h;
+  SUBCASE("it lasts") {}
+  SUBCASE("it ends") { ends_at = 11s; }
+  meanwhile = [&](DeploySnapshot&) { is_in_maintenance = elapsed >= 8s && elapsed < ends_at; };
+  CHECK(deploy() == "done");
+  CHECK(task("old").is_alive == is_in_maintenance);
+  CHECK(is_unjudged(look().shares, options) == is_in_maintenance);
+  CHECK((is_in_maintenance || elapsed >= ends_at + 10s));
 }
 
 TEST_CASE_FIXTURE(Site, "a failed first version leaves no rule") {

@@ -91,6 +91,14 @@ TEST_CASE("a share of 100% causes a warning if no task with its tag serves") {
   CHECK(correct.errors.size() == 1);
 }
 
+TEST_CASE("the line about who serves names the sidecars that have not shown HAProxy's table") {
+  admin::ShareAnswer answer = applied_share();
+  answer.lost = {"c"};
+  answer.sidecars[0].error = "it does not answer";
+  answer.sidecars[1].backends[0].is_counted = false;
+  CHECK(has(serving_text({"version=v1"}, answer, "web"), "version=v1, except perhaps at c, a, b,"));
+}
+
 TEST_CASE("the report adds up the sidecars, and shows where they differ") {
   admin::ShareAnswer answer = applied_share();
   answer.sidecars[1].backends[0].sides[1].healthy = 2;

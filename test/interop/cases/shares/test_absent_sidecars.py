@@ -100,7 +100,7 @@ def refuses_until_the_sidecar_is_back(site):
     new = site.task("new", "v2")
     commands = [site.begin_deploy(new), site.begin_deploy(new, site.from_outside())]
     for command in commands:
-        end(command, 1, ["nothing was changed", "second: it does not answer"])
+        end(command, 1, ["waiting for a sidecar", "nothing was changed", "second: it does not answer"])
     site.check_served_by("old", "old")
     wait_for_doctor(site.first, "its HAProxy may still be serving", FIX)
     end(site.begin_deploy(new), 1, [FIX])
@@ -164,7 +164,7 @@ def test_a_failed_deployment_keeps_the_tasks_of_a_haproxy_whose_sidecar_went_abs
         wait_until(lambda: site.who(1) == "new", 40, "the switch")
         quit_sidecar(site.second)
         site.answer_with("new", 500)
-        end(command, 1, ["switching back", "the new tasks keep running", FIX])
+        end(command, 1, ["switching back", "the new tasks keep running", FIX, "except perhaps at second"])
     site.answer_with("new", 200)
     site.check_served_by("old", "new")
 

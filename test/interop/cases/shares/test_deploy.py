@@ -4,12 +4,12 @@ import os
 import pathlib
 import signal
 
-from rig import POOL, check, etcd, hold_true, own_run_directory, test, wait_until
-from rig.cli.commands import begin, end, run
+from rig import POOL, check, hold_true, test, wait_until
+from rig.cli.commands import begin, end, run, said
 from rig.clients import Traffic
 from rig.proxy.proxy import Proxy
 from rig.shares.deployments import (EXITS, LOOPS, Service, background, check_answers, findable, foreground, runs,
-                                    with_old_task)
+                                    with_etcd_alone, with_old_task)
 
 
 @test(seconds=150)
@@ -87,12 +87,9 @@ def test_deploy_starts_a_first_version_takes_back_one_that_answers_500_and_judge
 
 @test(seconds=120)
 def test_deploy_with_etcd_alone_stops_the_tasks_on_its_host_and_names_the_others(scene):
-    own_run_directory()
-    cluster, haproxy = etcd.Cluster(scene), scene.haproxy()
-    sidecar = scene.sidecar(haproxy, more=cluster.settings())
-    service = Service(scene, sidecar, haproxy.http_port, cluster.settings(value="json"))
+    service = with_etcd_alone(scene)
     near, far = findable(service.task("near", "v1")).start(wait=False), service.task("far", "v1").start()
-    run(sidecar, "wait --serving 2 --timeout 40s")
+    run(service.sidecar, "wait --serving 2 --timeout 40s")
     traffic = Traffic(service.port, rate=20, seconds=120)
     looping = findable(service.task("looping", "v2", more=LOOPS))
     service.deploy("version=v2", background(looping), 1, ["its worker exited with status 3"])
@@ -100,3 +97,26 @@ def test_deploy_with_etcd_alone_stops_the_tasks_on_its_host_and_names_the_others
     check(near.wait(10) == 0 and far.running(), "the wrong tasks were stopped")
     service.check_serves("new")
     check_answers(traffic, "near", "far", "new")
+
+
+@test(seconds=90)
+def test_deploy_and_drain_with_etcd_alone_leave_the_starting_tasks_of_another_prefix_alone(scene):
+    service = with_etcd_alone(scene, prefix="/services/ours-")
+    service.task("old", "v1").start()
+    starts_slowly = {"etcd": {"prefix": "/services/theirs-"}, "worker": {"command": ["sleep", "600"], "socket": "reserve"}}
+    theirs = findable(service.task("theirs", "v2", more=starts_slowly)).start(wait=False)
+    wait_until(lambda: said("status")[0] == 0, 20, "the control socket of the other cluster's task")
+    run(service.sidecar, "wait --serving 1 --timeout 40s")
+    service.deploy("version=v2", ["false"], 1, ["exited with status 1"])
+    run(service.sidecar, "drain --tag version=v2 --stop", 1, ["nothing was changed"])
+    check(theirs.running(), "the other cluster's task was stopped")
+
+
+@test(seconds=60)
+def test_deploy_says_that_it_waits_while_its_only_sidecar_is_away(scene):
+    service, _ = with_old_task(scene, "v1")
+    deploying = service.begin("version=v2")
+    while "waiting for 1 task" not in deploying.stdout.readline():
+        check(deploying.poll() is None, "the deployment has ended")
+    service.sidecar.kill()
+    end(deploying, 69, ["waiting for the shoal that this command talks to"])

@@ -2,16 +2,11 @@
 import os
 import signal
 
-from rig import POOL, check, etcd, own_run_directory, test, wait_until
+from rig import check, test, wait_until
 from rig.cli.commands import ask, end, run, said
 from rig.clients import Traffic
-from rig.proxy.proxy import Proxy
-from rig.shares.deployments import Service, background, check_answers, findable, runs, with_old_task
-
-
-def behind_a_proxy(scene):
-    proxy = Proxy(scene)
-    return Service(scene, proxy, proxy.http_port, {"task": {"route": ["test"]}})
+from rig.shares.deployments import (background, behind_a_proxy, check_answers, findable, runs, with_etcd_alone,
+                                    with_old_task)
 
 
 def check_used_tags_are_refused(service, prepare=lambda task: task):
@@ -40,10 +35,7 @@ def test_deploy_does_not_take_the_running_tasks_of_a_used_tag_for_a_new_release(
 
 @test(seconds=150)
 def test_deploy_with_etcd_alone_does_not_take_the_running_tasks_of_a_used_tag_for_a_new_release(scene):
-    own_run_directory()
-    cluster, haproxy = etcd.Cluster(scene), scene.haproxy()
-    sidecar = scene.sidecar(haproxy, more=cluster.settings())
-    check_used_tags_are_refused(Service(scene, sidecar, haproxy.http_port, cluster.settings(value="json")), findable)
+    check_used_tags_are_refused(with_etcd_alone(scene), findable)
 
 
 @test(seconds=60)
@@ -101,20 +93,3 @@ def test_deploy_does_not_blame_a_version_for_the_errors_that_the_old_one_had_too
     Traffic(service.port, rate=20, paths=("/broken",), seconds=90).wait(20)
     service.deploy("version=v2", background(service.task("new", "v2")), says=["deployed version=v2"])
     service.check_serves("new")
-
-
-@test(seconds=90)
-def test_a_repeated_deploy_reports_at_once_that_the_version_which_it_has_switched_to_fails(scene):
-    scene.has_probation = True
-    service = behind_a_proxy(scene)
-    old = service.task("old", "v1").start()
-    run(service.sidecar, f"wait --backend {POOL} --serving 1 --timeout 40s")
-    command = background(service.task("bad", "v2", "status=500"))
-    deploying = service.begin("version=v2", command)
-    wait_until(lambda: "version=v2  100%" in ask(service.sidecar, "share")[1], 30, "the switch")
-    os.killpg(deploying.pid, signal.SIGINT)
-    end(deploying, 130)
-    Traffic(service.port, rate=20, seconds=90)
-    wait_until(lambda: "ejected" in ask(service.sidecar, "servers")[1], 30, "the ejection")
-    service.deploy("version=v2", command, 1, ["fails most of its requests", "--rollback"])
-    check(runs(old), "the old task was stopped")

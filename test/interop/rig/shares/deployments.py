@@ -4,8 +4,9 @@ import pathlib
 import shlex
 import subprocess
 
-from rig import POOL, PROGRAMS, PYTHON, SHOAL, check, http_get, merged, toml_text
+from rig import POOL, PROGRAMS, PYTHON, SHOAL, check, etcd, http_get, merged, own_run_directory, toml_text
 from rig.cli.commands import end, run
+from rig.proxy.proxy import Proxy
 
 EXITS = {"worker": {"command": ["/bin/sh", "-c", "exit 3"]}}
 LOOPS = merged(EXITS, {"worker": {"restart": "always"}})
@@ -56,6 +57,18 @@ def findable(task):
 
 def runs(task):
     return os.path.exists(task.control_socket)
+
+
+def behind_a_proxy(scene):
+    proxy = Proxy(scene)
+    return Service(scene, proxy, proxy.http_port, {"task": {"route": ["test"]}})
+
+
+def with_etcd_alone(scene, **settings):
+    own_run_directory()
+    cluster, haproxy = etcd.Cluster(scene), scene.haproxy()
+    sidecar = scene.sidecar(haproxy, more=cluster.settings(**settings))
+    return Service(scene, sidecar, haproxy.http_port, cluster.settings(value="json", **settings))
 
 
 def with_old_task(scene, version):

@@ -1,0 +1,54 @@
+#include "cli/deploy/probation.h"
+
+#include <algorithm>
+
+namespace shoal::cli {
+
+void Probation::on_snapshot(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster) {
+  for (const DeployTask& task : tasks) {
+    if (task.is_new() && (task.is_healthy || !has_begun_)) judge_.watch(task.name);
+  }
+  judge_.on_snapshot(now, cluster);
+}
+
+/// The judge takes over from StartWatch, which has dealt with all failures so far. Some of the tasks that have the new
+/// tag may be failing leftovers of an earlier attempt, so only the healthy ones are judged.
+void Probation::begin(const DeployTasks& tasks) {
+  judge_.begin_again();
+  has_begun_ = true;
+  for (const DeployTask& task : tasks) {
+    if (task.has_new_tag && !task.is_healthy) judge_.forget(task.name);
+  }
+}
+
+Probation::Verdict Probation::judge(Instant now, const Facts& facts) {
+  switched_at_ = earlier(switched_at_, now);
+  const Duration length = facts.has_old ? std::max(length_, kServingTime) : Duration{};
+  const bool is_shielded = facts.has_old && facts.is_in_maintenance;
+  const bool has_served = serving_.has_lasted(now, facts.serves, length);
+  const bool is_tested = tested_.has_lasted(now, facts.serves && !is_shielded, length);
+  const bool may_hang =
+      facts.has_old && judge_.awaits_answer() && now - switched_at_ < length + ChangeJudge::kAnswerWait;
+  if (facts.is_applied && !may_hang) {
+    if (is_tested) return Verdict::kPassed;
+    if (has_served && is_shielded) return Verdict::kUntested;
+  }
+  const bool is_late = now - switched_at_ >= std::max(length, kServingTime) + kServingTimeout;
+  return is_late && !(facts.serves && facts.is_applied) ? Verdict::kOverdue : Verdict::kRunning;
+}
+
+std::string Probation::casualty() const {
+  const std::optional<Casualty>& casualty = judge_.casualty();
+  return casualty ? "the new task " + casualty->task + " " + casualty->what : "";
+}
+
+bool Probation::fails_requests() const {
+  const std::optional<Casualty>& casualty = judge_.casualty();
+  return casualty && casualty->kind == Casualty::Kind::kFailsRequests;
+}
+
+void Probation::pardon() {
+  if (const std::optional<Casualty> casualty = judge_.casualty()) judge_.forget(casualty->task);
+}
+
+}  // namespace shoal::cli

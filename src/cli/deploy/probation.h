@@ -1,0 +1,59 @@
+// Probation decides when the new tasks of `shoal deploy` have served long enough for the old tasks to stop. It also
+// holds the judge that watches the new tasks from the start of the deployment to its end.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/time.h"
+#include "cli/deploy/deploy_tasks.h"
+#include "cli/deploy/streak.h"
+#include "cli/judge/change_judge.h"
+
+namespace shoal::cli {
+
+class Probation {
+ public:
+  /// The new tasks must serve for at least this long before the old tasks are stopped.
+  static constexpr Duration kServingTime = 3s;
+  /// The deployment gives up if the new tasks do not serve at every sidecar this long after the probation should have
+  /// ended. With a much shorter time, a slow HAProxy reload would fail a good deployment.
+  static constexpr Duration kServingTimeout = 17s;
+
+  struct Facts {
+    bool has_old = false;     // Without an old version to return to, the probation takes no time.
+    bool serves = false;      // This is true if enough new tasks are in rotation.
+    bool is_applied = false;  // This is true if every sidecar has switched.
+    bool is_in_maintenance = false;
+  };
+  enum class Verdict : std::uint8_t {
+    kRunning,
+    kPassed,
+    kUntested,  // The time is over, but a maintenance keeps all requests from the new tasks.
+    kOverdue,
+  };
+
+  explicit Probation(Duration length) : length_(length) {}
+
+  void on_snapshot(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster);
+  /// Forgets all failures so far. Call this at the switch.
+  void begin(const DeployTasks& tasks);
+  /// Call this for each snapshot after the switch. The first call starts the clock.
+  [[nodiscard]] Verdict judge(Instant now, const Facts& facts);
+
+  /// Describes the first new task that has gone wrong, or returns "" if there is none.
+  [[nodiscard]] std::string casualty() const;
+  [[nodiscard]] bool fails_requests() const;
+  /// Drops the casualty, if there is one.
+  void pardon();
+
+ private:
+  const Duration length_;
+  ChangeJudge judge_;
+  bool has_begun_ = false;
+  Instant switched_at_ = kNever;
+  Streak serving_;
+  Streak tested_;  // This counts only the time outside a maintenance.
+};
+
+}  // namespace shoal::cli
