@@ -35,8 +35,10 @@ std::vector<std::string> warnings_before(const share::Rule& change, const admin:
     if (share.amount == 0) continue;
     const std::string tag = "warning: " + share::tag_text(share);
     if (share.amount < share::kWhole && !algorithm.empty()) {
-      warnings.push_back(tag + " may get far more than " + share::amount_text(share.amount) + ", because `balance " +
-                         algorithm + "` supports only 0% and 100%; use `balance roundrobin`");
+      std::string& text = warnings.emplace_back(tag + " may get far more than " + share::amount_text(share.amount));
+      text.append(", because `balance ")
+          .append(algorithm)
+          .append("` supports only 0% and 100%; use `balance roundrobin`");
     }
     const share::Side side = rule.position_of(share);
     if (side != share::kOthers && (memory_of(before).rolled_back & share::side_bit(side)) != 0 &&

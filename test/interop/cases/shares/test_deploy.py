@@ -103,7 +103,8 @@ def test_deploy_with_etcd_alone_stops_the_tasks_on_its_host_and_names_the_others
 def test_deploy_and_drain_with_etcd_alone_leave_the_starting_tasks_of_another_prefix_alone(scene):
     service = with_etcd_alone(scene, prefix="/services/ours-")
     service.task("old", "v1").start()
-    starts_slowly = {"etcd": {"prefix": "/services/theirs-"}, "worker": {"command": ["sleep", "600"], "socket": "reserve"}}
+    starts_slowly = {"etcd": {"prefix": "/services/theirs-"},
+                     "worker": {"command": ["sleep", "600"], "socket": "reserve"}}
     theirs = findable(service.task("theirs", "v2", more=starts_slowly)).start(wait=False)
     wait_until(lambda: said("status")[0] == 0, 20, "the control socket of the other cluster's task")
     run(service.sidecar, "wait --serving 1 --timeout 40s")
