@@ -85,8 +85,7 @@ std::vector<std::string> RolloutNotes::take() {
 std::vector<std::string> RolloutNotes::gone_sidecars(const admin::ShareAnswer& answer) const {
   std::vector<std::string> lines;
   for (const std::string& name : sidecars_) {
-    const auto is_it = [&name](const admin::SidecarShares& sidecar) { return sidecar.name == name; };
-    if (std::any_of(answer.sidecars.begin(), answer.sidecars.end(), is_it)) continue;
+    if (std::find(answer.lost.begin(), answer.lost.end(), name) == answer.lost.end()) continue;
     lines.push_back("note: the sidecar " + plain_text(name) +
                     " has gone; a HAProxy without a sidecar keeps its current weights");
   }

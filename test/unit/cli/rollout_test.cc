@@ -58,6 +58,8 @@ TEST_CASE_FIXTURE(ToV2, "each note is given once, and a sidecar that has gone is
   CHECK(has(notes.take().at(0), "at 100% a new task gets about 10 times the load"));
   notes.on_snapshot(answer, {});
   answer.sidecars.pop_back();
+  CHECK(notes.gone_sidecars(answer).empty());  // Its HAProxy has stopped too, or has another sidecar.
+  answer.lost = {"b"};
   CHECK(notes.gone_sidecars(answer).at(0).starts_with("note: the sidecar b has gone"));
 }
 
