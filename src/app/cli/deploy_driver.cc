@@ -36,6 +36,8 @@ constexpr Duration kDeployPauseMost = 400ms;
 // Failed queries are retried for this long, because the member that we query may be restarting. Our systemd units
 // restart shoal after 1 s, and it then needs time to rejoin.
 constexpr Duration kDeployMemberWait = 10s;
+// In the probation the wait is longer, because nothing else would switch back from a bad version.
+constexpr Duration kProbationMemberWait = 2min;
 // The command says what it is waiting for once its queries have failed for this long.
 constexpr Duration kDeploySilenceMost = 1s;
 /// The user's command gets this long to exit after SIGTERM. It is then left running, so that a command which ignores
@@ -72,6 +74,7 @@ class DeployDriver {
                           ShareClient(client_, options_.backend).suggest_backend()});
       }
       for (const std::string& note : routes_.on_snapshot(client_.host.now(), seen.value())) pass_on({"note", note});
+      deployment_.keep_old(routes_.why_keep_old());
       const cli::DeployStep step = deployment_.next(client_.host.now());
       for (const cli::DeployNews& news : deployment_.take_news()) pass_on(news);
       if (step.kind == Kind::kEnd) return finish(deployment_.end());
@@ -93,7 +96,8 @@ class DeployDriver {
   }
 
   Result<cli::DeploySnapshot> fetch_patiently() {
-    const Pace pace{kForever, kDeployPauseFirst, 1s, has_snapshot_ ? kDeployMemberWait : Duration{}};
+    const Duration patience = deployment_.unjudged_warning().empty() ? kDeployMemberWait : kProbationMemberWait;
+    const Pace pace{kForever, kDeployPauseFirst, 1s, has_snapshot_ ? patience : Duration{}};
     const Instant tells_at = client_.host.now() + kDeploySilenceMost;
     bool has_told = false;
     const Result<bool> fetched = client_.poll(pace, [&]() -> Result<bool> {

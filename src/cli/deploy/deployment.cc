@@ -7,6 +7,7 @@
 #include "cli/share/share_answer.h"
 #include "cli/steer/maintenance_verdict.h"
 #include "config/values.h"
+#include "share/deployment_record.h"
 
 namespace shoal::cli {
 namespace {
@@ -14,12 +15,21 @@ namespace {
 constexpr Duration kDeployProgressEvery = 15s;
 // A sidecar's report may be incomplete for a moment, so a deployment waits this long before it refuses to begin.
 constexpr Duration kSettleTime = 3s;
+// If a version is still unjudged this long after its switch, assume that nobody is judging it.
+constexpr Duration kProbationsLastUpTo = 2min;
 
 bool is_viable_task(const DeployTask& task) { return task.is_viable(); }
 bool is_serving_new_task(const DeployTask& task) { return task.is_new() && task.gets_requests; }
 bool is_healthy_old_task(const DeployTask& task) { return task.is_old() && task.is_healthy; }
+bool is_standby_old_task(const DeployTask& task) { return is_healthy_old_task(task) && !task.has_share; }
 bool is_chosen_old_task(const DeployTask& task) {
-  return task.is_old() && (task.gets_requests || (task.has_share && task.failure.empty() && task.refusal.empty()));
+  return task.is_old() && task.has_share && (task.gets_requests || (task.failure.empty() && task.refusal.empty()));
+}
+bool is_old_stand_in(const DeployTask& task) { return task.is_old() && !task.has_share && task.gets_requests; }
+
+/// A task that stands in for another one needs no replacement of its own.
+std::uint32_t count_needed_old_tasks(const DeployTasks& tasks) {
+  return std::max(count_where(tasks, is_chosen_old_task), count_where(tasks, is_old_stand_in));
 }
 
 /// Returns the reason why the new version could not get all requests at every sidecar, or an empty string if it could.
@@ -109,6 +119,20 @@ std::optional<DeployStep> Deployment::await_sidecars() {
   return phase_ == Phase::kBeginning ? refuse(why) : leave_unfinished(why);
 }
 
+/// If this deployment went ahead, the other one would give up, and a failure of ours would return to its unjudged
+/// version. The other command may have been interrupted, so the wait must be short.
+bool Deployment::awaits_other_probation() {
+  const share::Share* const whole = rule_.whole();
+  if (whole == nullptr || whole->has_tag_of(options_.tag) || count_where(tasks_, is_standby_old_task) == 0)
+    return false;
+  // A rule's revision is the time at which it was set.
+  const bool is_recent = unix_ms_ - static_cast<std::int64_t>(snapshot_.shares.version) < to_ms(kProbationsLastUpTo);
+  if (!is_recent || !share::DeploymentRecord(memory_of(snapshot_.shares).deployment).is_unjudged(*whole)) return false;
+  if (waits_for_other_since_ == kNever) tell("wait", "waiting for the probation of " + share::tag_text(*whole));
+  waits_for_other_since_ = earlier(waits_for_other_since_, now_);
+  return now_ - waits_for_other_since_ < options_.probation.value_or(Duration{}) + 2 * Probation::kServingTime;
+}
+
 DeployStep Deployment::begin() {
   if (!options_.rolls_back || snapshot_.shares.sidecars.empty()) {
     if (auto step = await_sidecars()) return *std::move(step);
@@ -116,6 +140,7 @@ DeployStep Deployment::begin() {
   if (snapshot_.shares.sidecars.empty()) return refuse("no sidecar or proxy is known; start one first");
   if (options_.rolls_back) return roll_back();
   if (const std::string why = find_obstacle(options_, snapshot_.shares, rule_); !why.empty()) return refuse(why);
+  if (awaits_other_probation()) return {};
   // Wait for every sidecar's server list, because a missing list could make the backend look empty.
   for (const admin::SidecarServers& sidecar : snapshot_.cluster.sidecars) {
     if (sidecar.error.empty()) continue;
@@ -150,11 +175,11 @@ DeployStep Deployment::begin() {
 }
 
 std::uint32_t Deployment::count_replaced_tasks() const {
-  if (!has_amount(share::kWhole)) return count_where(tasks_, is_chosen_old_task);
+  if (!has_amount(share::kWhole)) return count_needed_old_tasks(tasks_);
   // The tasks being replaced are normally the old tasks that get requests. Here none do, because an earlier run has
   // already given the new version 100%. So count the tasks of the version that a rollback would restore.
   const Result<share::Rule> back = plan_rollback(snapshot_, options_.backend);
-  if (!back.ok()) return count_where(tasks_, is_chosen_old_task);
+  if (!back.ok()) return count_needed_old_tasks(tasks_);
   const share::Share* const previous = back.value().whole();
   return static_cast<std::uint32_t>(std::count_if(tasks_.begin(), tasks_.end(), [previous](const DeployTask& task) {
     return is_healthy_old_task(task) && (previous == nullptr || task.version == previous->value.view());
@@ -269,7 +294,9 @@ std::string Deployment::why_not_ready() const {
   const std::vector<std::string> names = names_where(tasks_, is_viable_task);
   if (names.empty()) {
     if (watch_ && !watch_->mistake().empty()) return watch_->mistake();
-    return "no task with " + tag() + " has joined the backend " + options_.backend;
+    const auto is_new_backup = [](const DeployTask& task) { return task.runs && task.is_backup && task.has_new_tag; };
+    return "no task with " + tag() + " has joined the backend " + options_.backend +
+           (count_where(tasks_, is_new_backup) > 0 ? ", except as a backup" : "");
   }
   WaitVerdict verdict =
       judge_wait({WaitGoal::Kind::kServing, count_, options_.backend, {tag()}, names}, snapshot_.cluster);
@@ -334,14 +361,35 @@ DeployStep Deployment::confirm() {
   // The old tasks may restart during the probation, which must not end it.
   const bool has_old = way_back_.exists() || count_where(tasks_, is_healthy_old_task) > 0;
   switch (probation_.judge(
-      now_, {has_old, missing.empty(), pending.empty(), is_in_maintenance(snapshot_.shares, options_.backend)})) {
+      now_, {has_old, missing.empty(), pending.empty(), is_in_maintenance(snapshot_.shares, options_.backend),
+             clients_stay_behind(snapshot_.shares, options_.backend)})) {
     case Probation::Verdict::kRunning: return {};
     case Probation::Verdict::kPassed: return stop_old();
-    case Probation::Verdict::kUntested: return keep_untested();
+    case Probation::Verdict::kInMaintenance:
+      return keep_untested("the maintenance has kept all requests from " + tag(), "After the maintenance");
+    case Probation::Verdict::kAllFail:
+      return keep_untested(tag() + " fails most of its requests, as the old version did", "Once requests succeed");
+    case Probation::Verdict::kClientsStay: return move_clients();
     case Probation::Verdict::kOverdue: break;
   }
   if (!pending.empty()) return leave_unfinished("a sidecar has not switched (" + to_text(pending[0]) + ")");
   return switch_back(missing);
+}
+
+/// The clients would have to move anyway when the old tasks stop. If they move now, they can still be moved back.
+DeployStep Deployment::move_clients() {
+  if (options_.keeps_old) {
+    return keep_untested("sticky clients have kept " + tag() + " from being tested",
+                         "After `shoal share " + options_.backend + " " + tag() + " 100% --move-clients`");
+  }
+  if (std::exchange(has_moved_clients_, true)) return leave_unfinished("the sticky clients could not be moved");
+  tell("switch", "moving the sticky clients to " + tag() + ", because too few requests have tested it");
+  probation_.repeat();
+  enter(Phase::kSwitching);
+  DeployStep step{DeployStep::Kind::kSetShares};
+  step.shares.shares.push_back({options_.tag.tag, options_.tag.value, share::kWhole});
+  step.shares.moves_clients = true;
+  return step;
 }
 
 DeployStep Deployment::switch_back(const std::string& why) {
@@ -361,7 +409,9 @@ DeployStep Deployment::switch_back(const std::string& why) {
 DeployStep Deployment::stop_old() {
   enter(Phase::kStoppingOld);
   has_verdict_ = true;
-  if (!options_.keeps_old) {
+  if (!options_.keeps_old && !why_keep_old_.empty() && count_where(tasks_, is_healthy_old_task) > 0) {
+    tell("note", why_keep_old_ + "; " + rollback_command() + " returns to them");
+  } else if (!options_.keeps_old) {
     for (std::string& note : old_.choose(tasks_)) tell("note", std::move(note));
   }
   const DeployMark mark = is_unjudged(snapshot_.shares, options_) ? DeployMark::kPassed : DeployMark::kNone;
@@ -373,11 +423,10 @@ DeployStep Deployment::stop_old() {
   return {.kind = DeployStep::Kind::kStopTasks, .tasks = old_.chosen(), .mark = mark};
 }
 
-/// Deploying during a maintenance is usual, so it succeeds. But the old tasks are the only way back, so they stay, and
-/// the record says that the version has still to be judged.
-DeployStep Deployment::keep_untested() {
-  tell("note", "the maintenance has kept all requests from " + tag() +
-                   ", so the old tasks stand by. After the maintenance, run this command again to judge the new tasks" +
+/// The new version is not at fault, so the deployment succeeds. But the old tasks are the only way back, so they stay,
+/// and the record says that the version has still to be judged.
+DeployStep Deployment::keep_untested(const std::string& cause, const std::string& when) {
+  tell("note", cause + ", so the old tasks stand by. " + when + ", run this command again to judge the new tasks" +
                    (options_.keeps_old ? "" : " and stop the old ones") + "; " + rollback_command() +
                    " returns to the old version");
   return finish(0, "done", "deployed " + tag() + " on " + tasks_text(count_where(tasks_, is_serving_new_task)));
@@ -420,8 +469,12 @@ DeployStep Deployment::roll_back() {
 
 DeployStep Deployment::after_rollback() {
   if (step_error_.code != 0) return finish(step_error_.code, "unfinished", step_error_.message);
-  const std::string bad = share::tag_text(staged_.shares[staged_.shares.size() - 1]);
+  const share::Share& version = staged_.shares[staged_.shares.size() - 1];
+  const std::string bad = share::tag_text(version);
   for (std::string& warning : share_warnings(snapshot_.shares)) tell("rollback", std::move(warning));
+  for (const std::string& other : other_backends_of(snapshot_, options_.backend, version)) {
+    tell("note", "the rolled-back tasks still get requests in the backend " + other + ", until you stop them");
+  }
   tell("note", "`shoal drain --backend " + options_.backend + " --tag " + bad + " --stop` stops the rolled-back tasks");
   return finish(0, "done", "rolled back " + bad);
 }

@@ -90,6 +90,8 @@ class Deployment {
   void on_step_failed(Error error);
   /// `status` is the exit status as a shell reports it, which is 128 + N for signal N.
   void on_command_ended(int status);
+  /// While `why` is not empty, the deployment ends as with --keep-old, and tells the user that reason.
+  void keep_old(std::string why) { why_keep_old_ = std::move(why); }
 
   [[nodiscard]] std::vector<DeployNews> take_news() { return std::exchange(news_, {}); }
   /// REQUIRES: the last step was kEnd.
@@ -133,6 +135,8 @@ class Deployment {
 
   /// Returns nullopt if every sidecar responds, and otherwise waits or ends the deployment.
   std::optional<DeployStep> await_sidecars();
+  /// Returns true for a limited time while another deployment seems to be judging the version that serves.
+  [[nodiscard]] bool awaits_other_probation();
   DeployStep roll_back();
   DeployStep stage();
   DeployStep stage_first_version();
@@ -140,7 +144,8 @@ class Deployment {
   DeployStep switch_over();
   DeployStep switch_back(const std::string& why);
   DeployStep stop_old();
-  DeployStep keep_untested();
+  DeployStep move_clients();
+  DeployStep keep_untested(const std::string& cause, const std::string& when);
   DeployStep fail_to_start(const std::string& why);
   DeployStep fail(const std::string& why);
   DeployStep refuse(const std::string& why);
@@ -187,14 +192,17 @@ class Deployment {
   Instant entered_at_{};
   Streak held_;
   Instant told_at_{};
+  Instant waits_for_other_since_ = kNever;
   SidecarWatch sidecars_;
   std::optional<StartWatch> watch_;
-  Probation probation_{options_.probation.value_or(Duration{})};
+  Probation probation_{options_.probation.value_or(Duration{}), options_.tag.tag.view()};
   WayBack way_back_{options_};
   OldTasks old_;
+  std::string why_keep_old_;
   // These are the shares that the first step set. The last share names the version being deployed or rolled back.
   share::Rule staged_;
   bool has_verdict_ = false;  // This is true once the new version has passed or failed, or another command took over.
+  bool has_moved_clients_ = false;
   bool has_run_command_ = false;
   bool command_runs_ = false;
   int command_status_ = 0;

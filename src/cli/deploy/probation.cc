@@ -2,7 +2,30 @@
 
 #include <algorithm>
 
+#include "cli/share/share_answer.h"
+
 namespace shoal::cli {
+namespace {
+
+// This many requests test a version, however many more go to the old one.
+constexpr std::uint64_t kTestingRequests = 20;
+
+}  // namespace
+
+bool clients_stay_behind(const admin::ShareAnswer& answer, std::string_view backend) {
+  std::uint64_t chosen = 0;
+  std::uint64_t behind = 0;
+  bool has_cookie = false;
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, backend);
+    if (shares == nullptr) continue;
+    has_cookie = has_cookie || shares->has_cookie;
+    for (const admin::ShareSide& side : shares->sides) (side.possible > 0 ? chosen : behind) += side.requests;
+  }
+  // Without a cookie, a few requests are those that were in flight at the switch. Many show a stick table.
+  return behind > chosen && chosen < kTestingRequests && (has_cookie || behind >= kTestingRequests) &&
+         !rule_in_force(answer, backend).moves_clients;
+}
 
 void Probation::on_snapshot(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster) {
   for (const DeployTask& task : tasks) {
@@ -21,6 +44,11 @@ void Probation::begin(const DeployTasks& tasks) {
   }
 }
 
+void Probation::repeat() {
+  switched_at_ = kNever;
+  serving_ = tested_ = {};
+}
+
 Probation::Verdict Probation::judge(Instant now, const Facts& facts) {
   switched_at_ = earlier(switched_at_, now);
   const Duration length = facts.has_old ? std::max(length_, kServingTime) : Duration{};
@@ -30,8 +58,9 @@ Probation::Verdict Probation::judge(Instant now, const Facts& facts) {
   const bool may_hang =
       facts.has_old && judge_.awaits_answer() && now - switched_at_ < length + ChangeJudge::kAnswerWait;
   if (facts.is_applied && !may_hang) {
-    if (is_tested) return Verdict::kPassed;
-    if (has_served && is_shielded) return Verdict::kUntested;
+    if (is_tested && facts.has_old && facts.do_clients_stay) return Verdict::kClientsStay;
+    if (is_tested) return facts.has_old && judge_.sees_mostly_errors() ? Verdict::kAllFail : Verdict::kPassed;
+    if (has_served && is_shielded) return Verdict::kInMaintenance;
   }
   const bool is_late = now - switched_at_ >= std::max(length, kServingTime) + kServingTimeout;
   return is_late && !(facts.serves && facts.is_applied) ? Verdict::kOverdue : Verdict::kRunning;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/time.h"
 #include "cli/deploy/deploy_tasks.h"
@@ -11,6 +12,10 @@
 #include "cli/judge/change_judge.h"
 
 namespace shoal::cli {
+
+/// Returns true if sticky clients have kept using the versions with 0% since the rule was set, and have left the chosen
+/// version too few requests to be judged by.
+[[nodiscard]] bool clients_stay_behind(const admin::ShareAnswer& answer, std::string_view backend);
 
 class Probation {
  public:
@@ -25,19 +30,25 @@ class Probation {
     bool serves = false;      // This is true if enough new tasks are in rotation.
     bool is_applied = false;  // This is true if every sidecar has switched.
     bool is_in_maintenance = false;
+    bool do_clients_stay = false;  // See clients_stay_behind().
   };
   enum class Verdict : std::uint8_t {
     kRunning,
     kPassed,
-    kUntested,  // The time is over, but a maintenance keeps all requests from the new tasks.
+    // With the next three verdicts the time is over, but the new tasks have not shown that they work.
+    kInMaintenance,
+    kClientsStay,
+    kAllFail,  // The new tasks fail most requests, and so did the old ones.
     kOverdue,
   };
 
-  explicit Probation(Duration length) : length_(length) {}
+  Probation(Duration length, std::string_view version_tag) : length_(length), judge_(std::string(version_tag)) {}
 
   void on_snapshot(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster);
   /// Forgets all failures so far. Call this at the switch.
   void begin(const DeployTasks& tasks);
+  /// Sets the clock back to 0.
+  void repeat();
   /// Call this for each snapshot after the switch. The first call starts the clock.
   [[nodiscard]] Verdict judge(Instant now, const Facts& facts);
 

@@ -71,4 +71,14 @@ Result<share::Rule> plan_rollback(const DeploySnapshot& snapshot, const std::str
   return change;
 }
 
+std::set<std::string> other_backends_of(const DeploySnapshot& snapshot, const std::string& backend,
+                                        const share::Share& version) {
+  std::set<std::string> others;
+  for (const DeployTask& task : deploy_tasks(snapshot, backend, version)) {
+    if (task.is_new()) others.insert(task.served_backends.begin(), task.served_backends.end());
+  }
+  others.erase(backend);
+  return others;
+}
+
 }  // namespace shoal::cli

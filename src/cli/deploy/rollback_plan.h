@@ -1,6 +1,7 @@
 // Decides how `shoal deploy --rollback` changes a backend's rule, which gives each version a share of the requests.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "base/result.h"
@@ -17,5 +18,10 @@ namespace shoal::cli {
 /// (a version with more than 0% and less than 100%) if there is one, and otherwise the version with 100%. A rollback
 /// never switches to a version that the rule has set to 0%, so a second rollback does not undo the first.
 [[nodiscard]] Result<share::Rule> plan_rollback(const DeploySnapshot& snapshot, const std::string& backend);
+
+/// Returns the other backends in which the tasks of `backend` with this version get requests. A rollback does not
+/// change those.
+[[nodiscard]] std::set<std::string> other_backends_of(const DeploySnapshot& snapshot, const std::string& backend,
+                                                      const share::Share& version);
 
 }  // namespace shoal::cli

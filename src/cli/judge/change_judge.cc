@@ -24,6 +24,18 @@ bool is_ejected_for_errors(const admin::Server& server) {
          RequestTally::of(*server.traffic).failure_rate() > 0.5;
 }
 
+/// A server that hangs can be ejected before it is reported as hanging, and then gets no requests that would show it.
+bool is_ejected_without_answers(const admin::Server& server) {
+  return server.state == admin::ServerState::kEjected && !(server.traffic && server.traffic->response_ms);
+}
+
+std::string version_of_server(const admin::Server& server, const std::string& tag) {
+  for (const auto& [name, value] : server.tags.value_or(admin::TagPairs())) {
+    if (name == tag) return value;
+  }
+  return {};
+}
+
 }  // namespace
 
 void ChangeJudge::on_snapshot(Instant now, const ClusterSnapshot& snapshot) {
@@ -51,7 +63,7 @@ void ChangeJudge::begin_again() {
 }
 
 void ChangeJudge::distrust_history() {
-  for (auto& [backend, old] : old_versions_) old = {{}, old.latest};
+  for (auto& [key, old] : old_versions_) old = {{}, old.latest};
 }
 
 bool ChangeJudge::awaits_answer() const {
@@ -63,6 +75,15 @@ bool ChangeJudge::has_seen_requests(const std::string& task) const {
   const auto found = watched_.find(task);
   const auto has_some = [](const auto& entry) { return entry.second.requests > 0; };
   return found != watched_.end() && std::any_of(found->second.requests.begin(), found->second.requests.end(), has_some);
+}
+
+bool ChangeJudge::sees_mostly_errors() const {
+  for (const auto& [name, watched] : watched_) {
+    for (const auto& [backend, tally] : watched.requests) {
+      if (tally.fails_most(0, watched.part)) return true;
+    }
+  }
+  return false;
 }
 
 void ChangeJudge::forget(const std::string& task) {
@@ -98,8 +119,38 @@ ChangeJudge::Life ChangeJudge::life_of(const TaskRow& row) {
   return life;
 }
 
+void ChangeJudge::OldVersion::add_server(const admin::Server& server, const RequestTally& fresh) {
+  if (server.traffic) window += RequestTally::of(*server.traffic);
+  latest += fresh;
+  hangs = hangs || is_hung_server(server);
+  is_ejected = is_ejected || is_ejected_for_errors(server) || is_ejected_without_answers(server);
+}
+
+void ChangeJudge::OldVersion::update(const OldVersion& seen) {
+  // After a switch the old version gets no more requests. We keep the last window that had enough of them.
+  if (seen.window.requests >= std::min(window.requests, kLatestOldRequests)) window = seen.window;
+  (latest += seen.latest).limit(kLatestOldRequests);
+  hangs = hangs || seen.hangs;
+  is_ejected = is_ejected || seen.is_ejected;
+  is_unhealthy = is_unhealthy || seen.is_unhealthy;
+}
+
+double ChangeJudge::OldVersion::failure_rate() const { return std::max(window.failure_rate(), latest.failure_rate()); }
+
+/// Returns all old tasks together, unless one of their versions has served enough requests, and has done better.
+ChangeJudge::OldVersion ChangeJudge::best_old_version(const std::string& backend) const {
+  OldVersion best;
+  for (auto it = old_versions_.lower_bound({backend, {}}); it != old_versions_.end() && it->first.first == backend;
+       ++it) {
+    const OldVersion& each = it->second;
+    const bool works = each.window.requests >= kLatestOldRequests && !each.hangs && !each.is_ejected;
+    if (!it->first.second || (works && each.failure_rate() <= best.failure_rate())) best = each;
+  }
+  return best;
+}
+
 void ChangeJudge::count_requests(Instant now, const TaskTable& table) {
-  std::map<std::string, OldVersion> seen;
+  std::map<OldKey, OldVersion> seen;
   for (const auto& [name, row] : table.rows()) {
     const auto watched = watched_.find(name);
     const Life life = life_of(row);
@@ -113,25 +164,16 @@ void ChangeJudge::count_requests(Instant now, const TaskTable& table) {
         continue;
       }
       if (server->state == admin::ServerState::kGone) continue;
-      OldVersion& old = seen[server->pool];
-      if (server->traffic) old.window += RequestTally::of(*server->traffic);
-      old.latest += fresh;
-      old.hangs = old.hangs || is_hung_server(*server);
-      old.is_ejected = old.is_ejected || is_ejected_for_errors(*server);
+      if (!version_tag_.empty())
+        seen[{server->pool, version_of_server(*server, version_tag_)}].add_server(*server, fresh);
+      OldVersion& old = seen[{server->pool, std::nullopt}];
+      old.add_server(*server, fresh);
       // Only a task that turns unhealthy while we watch suggests a common cause.
       const bool has_turned = life.is_unhealthy && before != lives_.end() && before->second.is_healthy;
       old.is_unhealthy = old.is_unhealthy || (has_turned && !watched_.empty());
     }
   }
-  for (const auto& [backend, now_seen] : seen) {
-    OldVersion& old = old_versions_[backend];
-    // After a switch the old version gets no more requests. We keep the last window that had enough of them.
-    if (now_seen.window.requests >= std::min(old.window.requests, kLatestOldRequests)) old.window = now_seen.window;
-    (old.latest += now_seen.latest).limit(kLatestOldRequests);
-    old.hangs = old.hangs || now_seen.hangs;
-    old.is_ejected = old.is_ejected || now_seen.is_ejected;
-    old.is_unhealthy = old.is_unhealthy || now_seen.is_unhealthy;
-  }
+  for (const auto& [key, now_seen] : seen) old_versions_[key].update(now_seen);
 }
 
 void ChangeJudge::judge_life(Instant now, const std::string& name, const TaskRow& row, Watched& watched) {
@@ -145,7 +187,9 @@ void ChangeJudge::judge_life(Instant now, const std::string& name, const TaskRow
     return report(Casualty::Kind::kCrashed, name, "has failed: its worker has crashed");
   }
   if (!life.runs && last.runs) return report(Casualty::Kind::kEnded, name, "has ended");
-  const auto is_common = [this](const ServerAtSidecar& each) { return old_versions_[each.server->pool].is_unhealthy; };
+  const auto is_common = [this](const ServerAtSidecar& each) {
+    return old_versions_[{each.server->pool, std::nullopt}].is_unhealthy;
+  };
   watched.was_healthy = watched.was_healthy || last.is_healthy;
   const bool counts =
       watched.was_healthy && life.is_unhealthy && std::none_of(row.servers.begin(), row.servers.end(), is_common);
@@ -160,19 +204,22 @@ void ChangeJudge::judge_life(Instant now, const std::string& name, const TaskRow
 
 void ChangeJudge::judge_requests(const std::string& name, const TaskRow& row, const Watched& watched) {
   for (const auto& [backend, tally] : watched.requests) {
-    const OldVersion& old = old_versions_[backend];
-    if (tally.fails_most(std::max(old.window.failure_rate(), old.latest.failure_rate()), watched.part)) {
+    if (tally.fails_most(best_old_version(backend).failure_rate(), watched.part)) {
       return report(Casualty::Kind::kFailsRequests, name, "fails most of its requests");
     }
   }
   for (const ServerAtSidecar& each : row.servers) {
+    const OldVersion old = best_old_version(each.server->pool);
     // An ejected server gets no further requests by which we could judge it. Its sidecar has compared it with its
     // peers.
-    if (watched.part == 1 && is_ejected_for_errors(*each.server) && !old_versions_[each.server->pool].is_ejected) {
+    if (watched.part == 1 && is_ejected_for_errors(*each.server) && !old.is_ejected) {
       return report(Casualty::Kind::kFailsRequests, name,
                     "fails most of its requests in the backend " + each.server->pool);
     }
-    if (is_hung_server(*each.server) && !old_versions_[each.server->pool].hangs) {
+    if (watched.part == 1 && is_ejected_without_answers(*each.server) && !old.is_ejected && !old.hangs) {
+      return report(Casualty::Kind::kFailsRequests, name, "has been ejected from the backend " + each.server->pool);
+    }
+    if (is_hung_server(*each.server) && !old.hangs) {
       return report(Casualty::Kind::kFailsRequests, name, "accepts requests and answers none");
     }
   }

@@ -8,13 +8,15 @@
 //   if (judge.casualty()) ...
 //
 // All tasks that are not watched stand for the old version. What goes wrong with them too counts against nobody, so an
-// outage of a database, or a page that was broken before, does not fail a change.
+// outage of a database, or a page that was broken before, does not fail a change. If several old versions get requests,
+// the best of them is the measure.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/time.h"
 #include "cli/judge/request_tally.h"
@@ -42,6 +44,10 @@ class ChangeJudge {
   /// A probation lasts up to this much longer while awaits_answer() is true.
   static constexpr Duration kAnswerWait = 15s;
 
+  ChangeJudge() = default;
+  /// The tag `version_tag` tells the old versions apart. Without it, they count as one.
+  explicit ChangeJudge(std::string version_tag) : version_tag_(std::move(version_tag)) {}
+
   void on_snapshot(Instant now, const ClusterSnapshot& snapshot);
   /// Judges the task from the latest snapshot on, or from the first snapshot that has it. Whatever happened to the task
   /// up to that snapshot does not count.
@@ -61,6 +67,8 @@ class ChangeJudge {
   [[nodiscard]] bool awaits_answer() const;
   /// Returns true if the task is watched, and has finished a request since.
   [[nodiscard]] bool has_seen_requests(const std::string& task) const;
+  /// Returns true if a watched task fails most of its requests, even if the old version's errors excuse that.
+  [[nodiscard]] bool sees_mostly_errors() const;
 
  private:
   /// This is what one snapshot shows of a task.
@@ -85,17 +93,26 @@ class ChangeJudge {
     bool hangs = false;
     bool is_ejected = false;
     bool is_unhealthy = false;
-  };
 
+    void add_server(const admin::Server& server, const RequestTally& fresh);
+    /// Takes in what one snapshot shows.
+    void update(const OldVersion& seen);
+    [[nodiscard]] double failure_rate() const;
+  };
+  /// Identifies the old tasks of a backend that have one version, or all of them if the second member is nullopt.
+  using OldKey = std::pair<std::string, std::optional<std::string>>;
+
+  [[nodiscard]] OldVersion best_old_version(const std::string& backend) const;
   [[nodiscard]] static Life life_of(const TaskRow& row);
   void count_requests(Instant now, const TaskTable& table);
   void judge_life(Instant now, const std::string& name, const TaskRow& row, Watched& watched);
   void judge_requests(const std::string& name, const TaskRow& row, const Watched& watched);
   void report(Casualty::Kind kind, const std::string& task, std::string what);
 
+  std::string version_tag_;
   std::map<std::string, Life> lives_;  // This describes each task in the previous snapshot.
   std::map<std::string, Watched> watched_;
-  std::map<std::string, OldVersion> old_versions_;  // The keys are backends.
+  std::map<OldKey, OldVersion> old_versions_;
   RequestMeter meter_;
   std::optional<Casualty> casualty_;
 };

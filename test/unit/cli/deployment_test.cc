@@ -568,4 +568,24 @@ TEST_CASE_FIXTURE(Site, "a task has exited when its process has, or a moment aft
   }
 }
 
+TEST_CASE_FIXTURE(Site, "a new task that is ejected from another backend without an answer fails the deployment") {
+  started[0].backends.emplace_back("api");
+  meanwhile = [](DeploySnapshot& seen) {
+    for (admin::Server& server : seen.cluster.sidecars[0].servers) {
+      if (server.pool == "api") server.state = admin::ServerState::kEjected;
+    }
+  };
+  CHECK(deploy() == "failed");
+  CHECK(has_said("has been ejected from the backend api"));
+  CHECK(task("old").is_alive);
+}
+
+TEST_CASE_FIXTURE(Site, "a rollback names the other backends in which the version keeps serving") {
+  tasks = {{"old", "1"}, {.name = "new", .version = "2", .backends = {"web", "api"}}};
+  set_rule("v=2 100%");
+  options.rolls_back = true;
+  CHECK(deploy() == "done");
+  CHECK(has_said("still get requests in the backend api"));
+}
+
 }  // namespace shoal::cli::deployment_test

@@ -1,0 +1,108 @@
+"""Tests that a deployment stops the old tasks only after requests have shown that the new version works."""
+import contextlib
+import http.client
+import pathlib
+import threading
+
+from rig import POOL, check, test, wait_until
+from rig.cli.commands import ask, end, run
+from rig.clients import Traffic
+from rig.shares.deployments import background, behind_a_proxy, runs
+
+
+def start_serving(service, name="old", version="v1", mode="", more=None):
+    task = service.task(name, version, mode, more).start()
+    run(service.sidecar, f"wait --backend {POOL} --serving 1 --timeout 40s")
+    return task
+
+
+class StickyClient:
+    """Sends 20 requests a second during a `with` block, each with the latest cookie that it has got."""
+
+    def __init__(self, port):
+        self._port, self._cookie, self._stop = port, "", threading.Event()
+        self._thread = threading.Thread(target=self._run)
+        self.last = None  # This is the status and the worker's name from the latest response.
+
+    def _run(self):
+        while not self._stop.wait(0.05):
+            with contextlib.suppress(OSError, http.client.HTTPException), \
+                    contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._port, timeout=5)) as client:
+                client.request("GET", "/", headers={"Host": "test", "Cookie": self._cookie})
+                answer = client.getresponse()
+                self._cookie = answer.getheader("set-cookie", "").partition(";")[0] or self._cookie
+                self.last = answer.status, answer.getheader("x-worker")
+
+    def wait_for(self, worker):
+        wait_until(lambda: self.last == (200, worker), 10, f"an answer from {worker}")
+
+    def __enter__(self):
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self._stop.set()
+        self._thread.join()
+
+
+def sticky_service(scene):
+    service = behind_a_proxy(scene)
+    service.settings = {"task": {"route": ["test"], "route_option": ["sticky=true"]}}
+    return service, start_serving(service)
+
+
+@test(seconds=120)
+def test_evidence_sticky_clients_are_moved_before_the_old_tasks_stop(scene):
+    service, old = sticky_service(scene)
+    with StickyClient(service.port) as client:
+        client.wait_for("old")
+        service.deploy("version=v2 --probation 4s", background(service.task("bad", "v2", "status=500")), 1,
+                       ["moving the sticky clients", "switching back"])
+        check(runs(old), "the old task was stopped")
+        client.wait_for("old")
+        service.deploy("version=v3 --probation 4s", background(service.task("good", "v3")),
+                       says=["moving the sticky clients", "stopping the old tasks: old"])
+        client.wait_for("good")
+
+
+@test(seconds=120)
+def test_evidence_with_keep_old_sticky_clients_stay_and_the_next_run_judges_the_version(scene):
+    service, _ = sticky_service(scene)
+    command = background(service.task("bad", "v2", "status=500"))
+    with StickyClient(service.port) as client:
+        client.wait_for("old")
+        service.deploy("version=v2 --probation 4s --keep-old", command, says=["kept version=v2 from being tested"])
+        check(client.last == (200, "old"), f"the client has got {client.last}")
+        run(service.sidecar, f"share {POOL} version=v2 100% --move-clients")
+        service.deploy("version=v2 --probation 4s --keep-old", command, 1, ["switching back"])
+        client.wait_for("old")
+
+
+@test(seconds=120)
+def test_evidence_a_bad_fix_is_compared_with_the_version_that_stands_in(scene):
+    service = behind_a_proxy(scene)
+    olds = [start_serving(service, f"old{number}") for number in range(3)]
+    run(service.sidecar, f"wait --backend {POOL} --serving 3 --timeout 40s")
+    seconds = [service.task(f"second{number}", "v2") for number in range(3)]
+    service.deploy("version=v2 --keep-old", background(*seconds))
+    with Traffic(service.port, rate=40, seconds=100) as traffic:
+        for task in seconds:
+            pathlib.Path(scene.path(f"{task.name}.mode")).write_text("status=500", encoding="ascii")
+        wait_until(lambda: sum(name.startswith("old") for _, _, name in list(traffic.answers)) > 60, 40, "v1 stands in")
+        thirds = [service.task(f"third{number}", "v3", "status=500") for number in range(3)]
+        service.deploy("version=v3 --probation 5s", background(*thirds), 1, ["waiting for 3 tasks", "switching back"])
+    check(all(map(runs, olds)), "the only version that works was stopped")
+
+
+@test(seconds=90)
+def test_evidence_a_deployment_waits_for_the_probation_of_an_earlier_one(scene):
+    service = behind_a_proxy(scene)
+    old = start_serving(service)
+    earlier = service.begin("version=v2 --probation 20s", background(service.task("second", "v2", "status=500")))
+    wait_until(lambda: "version=v2  100%" in ask(service.sidecar, "share")[1], 30, "the switch")
+    later = service.begin("version=v3 --probation 10s", background(service.task("third", "v3", "status=500")))
+    check("waiting for the probation of version=v2" in later.stdout.readline(), "the later deployment does not wait")
+    with Traffic(service.port, rate=20, seconds=70):
+        end(earlier, 1, ["switching back"])
+        end(later, 1, ["switching back", "serving now: version=v1\n"])
+    check(runs(old), "the old task was stopped")
