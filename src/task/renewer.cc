@@ -16,8 +16,15 @@ Note::Kind note_of_rejection(RenewalFault fault) {
 }  // namespace
 
 std::uint32_t Renewer::request() {
-  is_wanted_ = true;
+  ++requests_;
   return supervisor_.next_generation();
+}
+
+bool Renewer::withdraw(std::uint32_t ticket) {
+  const bool is_queued = is_wanted() && ticket == supervisor_.next_generation() && ticket != stopped_first_for_;
+  if (!is_queued || !supervisor_.has_ready_worker()) return false;
+  --requests_;
+  return true;
 }
 
 RenewalProgress Renewer::progress(std::uint32_t ticket) const {
@@ -33,7 +40,7 @@ RenewalProgress Renewer::progress(std::uint32_t ticket) const {
 
 std::uint32_t Renewer::current_ticket() const {
   if (step_ != Step::kNone) return generation_;
-  return is_wanted_ ? supervisor_.next_generation() : 0;
+  return is_wanted() ? supervisor_.next_generation() : 0;
 }
 
 bool Renewer::is_exposed() const {
@@ -69,7 +76,7 @@ std::optional<RenewalProgress> Renewer::take_outcome() {
 
 bool Renewer::is_between_workers() const {
   if (step_ == Step::kStarting) return generation_ == stopped_first_for_;
-  return is_wanted_ && supervisor_.next_generation() == stopped_first_for_;
+  return is_wanted() && supervisor_.next_generation() == stopped_first_for_;
 }
 
 void Renewer::on_worker_ready(Instant now, std::uint32_t generation, bool has_own_port, SupervisorOutbox& out) {
@@ -113,7 +120,7 @@ void Renewer::observe(const SupervisorOutbox& out) {
       // SIGHUP or a failed worker.health check can start yet another worker before the current renewal has an outcome.
       // In that case, end the current renewal first.
       if (step_ != Step::kNone) finish(supervisor_.has_ready_worker() ? RenewalFault::kNone : RenewalFault::kUnhealthy);
-      if (!std::exchange(is_wanted_, false)) continue;
+      if (std::exchange(requests_, 0) == 0) continue;
       generation_ = spawn->generation;
       step_ = Step::kStarting;
     }
@@ -121,7 +128,7 @@ void Renewer::observe(const SupervisorOutbox& out) {
   if (!supervisor_.is_stopping()) return;
   if (step_ != Step::kNone) finish(RenewalFault::kTaskStops);
   generation_ = supervisor_.next_generation();
-  if (std::exchange(is_wanted_, false)) finish(RenewalFault::kTaskStops);
+  if (std::exchange(requests_, 0) > 0) finish(RenewalFault::kTaskStops);
 }
 
 void Renewer::step(Instant now, const Facts& facts, SupervisorOutbox& out) {
@@ -144,7 +151,7 @@ void Renewer::step(Instant now, const Facts& facts, SupervisorOutbox& out) {
 }
 
 void Renewer::begin(Instant now, RenewalWay way, SupervisorOutbox& out) {
-  if (!is_wanted_) return;
+  if (!is_wanted()) return;
   if (supervisor_.state() == Supervisor::State::kBackingOff) return supervisor_.renew(now, out);
   if (supervisor_.is_retrying()) return supervisor_.start_over(now, out);
   if (!supervisor_.can_renew()) return;
@@ -191,7 +198,7 @@ void Renewer::begin_probation(Instant now, Duration length) {
 
 bool Renewer::is_probation_over(Instant now) const {
   // Without a fallback, waiting for a sidecar protects nothing, and would hold up the renewal that brings a fix.
-  return clock_.is_over(now) || (is_wanted_ && !supervisor_.has_fallback() && clock_.is_overdue(now));
+  return clock_.is_over(now) || (is_wanted() && !supervisor_.has_fallback() && clock_.is_overdue(now));
 }
 
 void Renewer::judge_move(Instant now, Check move, SupervisorOutbox& out) {

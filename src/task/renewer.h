@@ -60,6 +60,9 @@ class Renewer final {
 
   /// Requests a renewal and returns its ticket. The renewal begins in a later call of `step`.
   [[nodiscard]] std::uint32_t request();
+  /// Takes back one request, and returns true, if its renewal has not touched the serving worker yet. The renewal still
+  /// takes place if another request has got the same ticket. Otherwise the ticket has no outcome, and is issued again.
+  [[nodiscard]] bool withdraw(std::uint32_t ticket);
   [[nodiscard]] RenewalProgress progress(std::uint32_t ticket) const;
   /// Goes back to the old worker. Does nothing unless that renewal is in progress and the old worker can still serve.
   void undo(Instant now, std::uint32_t ticket, SupervisorOutbox& out);
@@ -79,7 +82,7 @@ class Renewer final {
   /// Takes the next step if it is due. Call this several times a second while is_busy().
   void step(Instant now, const Facts& facts, SupervisorOutbox& out);
 
-  [[nodiscard]] bool is_renewing() const { return is_wanted_ || step_ != Step::kNone; }
+  [[nodiscard]] bool is_renewing() const { return is_wanted() || step_ != Step::kNone; }
   [[nodiscard]] bool is_busy() const { return is_renewing() || supervisor_.former() != 0; }
   /// Returns the ticket of the renewal that is in progress or is about to begin, or 0.
   [[nodiscard]] std::uint32_t current_ticket() const;
@@ -96,6 +99,7 @@ class Renewer final {
  private:
   enum class Step : std::uint8_t { kNone, kStarting, kTrial, kSharing, kMoving, kChanging, kProbation };
 
+  [[nodiscard]] bool is_wanted() const { return requests_ > 0; }
   [[nodiscard]] bool follows(std::uint32_t generation) const {
     return step_ != Step::kNone && generation == generation_;
   }
@@ -111,7 +115,7 @@ class Renewer final {
 
   Supervisor& supervisor_;
   const Duration probation_;
-  bool is_wanted_ = false;  // True if a renewal has been requested and its worker has not started yet.
+  std::uint32_t requests_ = 0;  // This counts the requests for a renewal whose worker has not started yet.
   Step step_ = Step::kNone;
   Instant since_{};  // The step began at this time. In kProbation, all HAProxies last had the new port at this time.
   Instant probation_began_at_{};

@@ -23,6 +23,8 @@ void ProbationWatch::poll(bool may_have_company) {
   if (std::exchange(ticket_, ticket) != ticket) {
     judge_ = {};
     old_addresses_.clear();
+    proven_.clear();
+    trusts_peers_ = true;
     has_baseline_ = has_seen_requests_ = lacks_spare_slot_ = false;
     began_at_ = now;
     version_ = 0;
@@ -38,12 +40,19 @@ void ProbationWatch::poll(bool may_have_company) {
     judge_.watch(name, renewer_.shares_socket() ? kPartOfSharedSocket : 1);
   }
   // A peer that gets the same version on its old port looks like the old version, and would excuse the failures.
-  trusts_peers_ = !may_have_company || !renewer_.shares_socket();
+  // If this task keeps its port, its peers probably do too, and a second command may be renewing one of them.
+  const bool keeps_port = task_.services.renewal_way() != task::RenewalWay::kNewPort ||
+                          (renewer_.is_exposed() && !renewer_.needs_own_port(ticket));
+  trusts_peers_ = trusts_peers_ && !may_have_company && !keeps_port;
   if (std::exchange(version_, sidecars_.version()) != sidecars_.version()) read_lists();
   has_seen_requests_ = has_seen_requests_ || judge_.has_seen_requests(name);
   // A server that HAProxy has yet to take looks unhealthy. That is a fault of the move, which has its own time limit.
   const bool is_moving = renewer_.progress(ticket).stage == task::RenewalStage::kSwitching;
   if (is_moving && casualty() && casualty()->kind == cli::Casualty::Kind::kUnhealthy) judge_.begin_again();
+}
+
+void ProbationWatch::distrust_peers() {
+  if (std::exchange(trusts_peers_, false) && !casualty()) judge_ = {};
 }
 
 bool ProbationWatch::awaits_baseline() const {
@@ -60,6 +69,7 @@ void ProbationWatch::read_lists() {
   cli::ClusterSnapshot snapshot = own_snapshot(gossip_.name(), sidecars_.lists(began_at_));
   if (renewer_.progress(ticket_).stage == task::RenewalStage::kQueued)
     lacks_spare_slot_ = cli::server_without_spare_slot(cli::TaskTable(snapshot).row(gossip_.name())) != nullptr;
+  drop_unfounded_excuses(snapshot);
   if (has_baseline_) {
     drop_misleading_servers(snapshot);
   } else {
@@ -85,6 +95,22 @@ void ProbationWatch::drop_misleading_servers(cli::ClusterSnapshot& snapshot) con
     return !has_current_port(server, task_.services);
   };
   for (admin::SidecarServers& sidecar : snapshot.sidecars) std::erase_if(sidecar.servers, is_misleading);
+}
+
+/// A peer's errors suggest a common cause only if its worker is known to work. An idle peer, such as a backup, may have
+/// got the same bad version earlier, and would begin to fail just when this task leaves rotation. An outage that began
+/// before the renewal needs no peer to show it, because the old worker has failed too.
+void ProbationWatch::drop_unfounded_excuses(cli::ClusterSnapshot& snapshot) {
+  const cli::TaskTable table(snapshot);
+  for (admin::SidecarServers& sidecar : snapshot.sidecars) {
+    for (admin::Server& server : sidecar.servers) {
+      if (!server.traffic || table.task_of(server) == snapshot.members[0].name) continue;
+      const cli::RequestTally tally = cli::RequestTally::of(*server.traffic);
+      const std::string key = server.pool + " " + server.address;
+      if (trusts_peers_ && 2 * tally.failures < tally.requests) proven_.insert(key);
+      if (!proven_.contains(key)) server.traffic.reset();
+    }
+  }
 }
 
 }  // namespace shoal::app

@@ -25,6 +25,8 @@ class ProbationWatch {
   /// Call this several times a second during a renewal, before the renewer's step. `may_have_company` is true if other
   /// tasks may be getting the same new version at this moment, as with a signal that is sent to all of them.
   void poll(bool may_have_company);
+  /// Call this on learning that other tasks fail with the new version. What they have excused so far is forgotten.
+  void distrust_peers();
   /// Returns true while the renewal should wait to begin, because the old worker's traffic is not known yet.
   [[nodiscard]] bool awaits_baseline() const;
   /// Returns what is wrong with the new worker, if anything.
@@ -41,6 +43,7 @@ class ProbationWatch {
   /// Returns true if the sidecars may still report the failures of a rejected worker as those of this task.
   [[nodiscard]] bool is_history_tainted() const;
   void drop_misleading_servers(cli::ClusterSnapshot& snapshot) const;
+  void drop_unfounded_excuses(cli::ClusterSnapshot& snapshot);
 
   const TaskParts& task_;
   const task::Renewer& renewer_;
@@ -57,6 +60,7 @@ class ProbationWatch {
   bool has_seen_requests_ = false;
   bool lacks_spare_slot_ = false;
   std::set<std::string> old_addresses_;  // These servers existed before the new worker got requests.
+  std::set<std::string> proven_;         // These servers of other tasks have been seen to serve most of their requests.
 };
 
 }  // namespace shoal::app

@@ -67,9 +67,12 @@ RenewHandler::RenewHandler(const config::Config& config, Log& log, RenewApi& api
 admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std::string_view from) {
   using admin::RenewAction;
   using admin::RenewState;
-  for (const Request& known : requests_) {
+  for (Request& known : requests_) {
     if (known.id != request.id || request.action == RenewAction::kCheck) continue;
-    if (request.action == RenewAction::kUndo) task_.undo(known.generation);
+    if (request.action == RenewAction::kUndo && !known.is_withdrawn) {
+      known.is_withdrawn = task_.withdraw(known.generation);
+      if (!known.is_withdrawn) task_.undo(known.generation);
+    }
     return report_on(known);
   }
   if (request.action == RenewAction::kPoll || request.action == RenewAction::kUndo) return {RenewState::kForgotten};
@@ -108,6 +111,12 @@ RenewHandler::Request RenewHandler::begin(const admin::RenewRequest& request, st
 }
 
 admin::RenewReport RenewHandler::report_on(const Request& request) const {
+  if (request.is_withdrawn) {
+    return {.state = admin::RenewState::kFailed,
+            .reason = "a command has cancelled the renewal",
+            .old_worker_serves = true,
+            .is_undone = true};
+  }
   admin::RenewReport report = report_on(request.generation);
   if (report.state != admin::RenewState::kRunning && !request.unapplied.empty())
     report.unapplied = (report.unapplied ? *report.unapplied + "; " : "") + request.unapplied;

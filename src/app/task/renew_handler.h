@@ -27,6 +27,7 @@ class RenewHandler {
     /// Requests a fresh worker, and returns the generation that it will have. May call on_ended() before returning.
     std::function<std::uint32_t()> request;
     std::function<task::RenewalProgress(std::uint32_t generation)> progress;
+    std::function<bool(std::uint32_t generation)> withdraw;  // See TaskRenewal::withdraw.
     /// Goes back to the old worker if that is still possible. May call on_ended() before returning.
     std::function<void(std::uint32_t generation)> undo;
     std::function<std::string()> probation_obstacle;  // See TaskRenewal::probation_obstacle.
@@ -57,6 +58,7 @@ class RenewHandler {
     std::uint64_t id = 0;
     std::uint32_t generation = 0;  // This is 0 if the request only reloaded settings and needed no new worker.
     std::string unapplied{};       // See admin::RenewReport::unapplied.
+    bool is_withdrawn = false;
   };
   struct Ended {
     std::uint32_t generation = 0;

@@ -484,9 +484,15 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                   return ticket;
                 },
             .progress = [this](std::uint32_t ticket) { return renewal_.renewer().progress(ticket); },
+            .withdraw =
+                [this](std::uint32_t ticket) {
+                  bool is_withdrawn = false;
+                  drive_supervisor([&](Instant) { is_withdrawn = renewal_.withdraw(ticket); });
+                  return is_withdrawn;
+                },
             .undo =
                 [this](std::uint32_t ticket) {
-                  drive_supervisor([&](Instant now) { renewal_.renewer().undo(now, ticket, supervisor_out_); });
+                  drive_supervisor([&](Instant) { renewal_.undo(ticket, supervisor_out_); });
                 },
             .probation_obstacle = [this] { return renewal_.probation_obstacle(); },
             .witness = renewal_.witness(),

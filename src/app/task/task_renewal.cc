@@ -155,6 +155,19 @@ void TaskRenewal::on_sighup(task::SupervisorOutbox& out) {
   static_cast<void>(renewer_.request());
 }
 
+bool TaskRenewal::withdraw(std::uint32_t ticket) {
+  if (!renewer_.withdraw(ticket)) return false;
+  // The next request gets the same ticket, so the watch must see that this one has ended.
+  probation_.poll(may_have_company_);
+  task_.log.info("an operator has cancelled a renewal that had not begun", {{"generation", ticket}});
+  return true;
+}
+
+void TaskRenewal::undo(std::uint32_t ticket, task::SupervisorOutbox& out) {
+  renewer_.undo(task_.loop.now(), ticket, out);
+  if (ticket == renewer_.current_ticket()) probation_.distrust_peers();
+}
+
 bool TaskRenewal::on_unhealthy(task::SupervisorOutbox& out) {
   health_fault_ = task_.services.worker_fault();
   if (!renewer_.on_unhealthy(task_.loop.now(), out)) return false;

@@ -33,6 +33,10 @@ class TaskRenewal {
   void on_sighup(task::SupervisorOutbox& out);
   /// Call this before a service manager's reload requests a renewal. Such a reload may reach many tasks at once.
   void on_reload() { may_have_company_ = true; }
+  /// Takes back a request for a renewal, and returns true, if that renewal has not begun.
+  [[nodiscard]] bool withdraw(std::uint32_t ticket);
+  /// Goes back to the old worker if that is possible. A command asks for this when another task has failed.
+  void undo(std::uint32_t ticket, task::SupervisorOutbox& out);
   /// Call this when worker.health starts to fail. Returns true if that has ended a renewal and needs no other reaction.
   [[nodiscard]] bool on_unhealthy(task::SupervisorOutbox& out);
   void on_worker_ready(std::uint32_t generation, task::SupervisorOutbox& out);

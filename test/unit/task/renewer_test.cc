@@ -174,6 +174,20 @@ TEST_CASE_FIXTURE(Requested, "a renewal that stops first starts no worker beside
   CHECK(renewer.is_between_workers());
 }
 
+TEST_CASE_FIXTURE(Requested, "a request can be withdrawn until its renewal touches the worker") {
+  facts.way = RenewalWay::kStopFirst;
+  CHECK_FALSE(renewer.withdraw(ticket + 1));
+  CHECK(renewer.withdraw(ticket));
+  step_after({});
+  CHECK_FALSE(renewer.is_renewing());
+  CHECK(renewer.request() == ticket);
+  CHECK(renewer.request() == ticket);
+  CHECK(renewer.withdraw(ticket));
+  step_after({});
+  CHECK(progress().stage == RenewalStage::kStoppingOld);
+  CHECK_FALSE(renewer.withdraw(ticket));
+}
+
 TEST_CASE_FIXTURE(Requested, "the task's stop ends a renewal that has not begun") {
   trace.supervisor.request_stop(trace.now, trace.out);
   settle();
