@@ -21,6 +21,7 @@ cli_sources = files(
   'explain/url_verdict.cc',
   'judge/change_judge.cc',
   'judge/request_tally.cc',
+  'renew/renew_order.cc',
   'renew/renew_rotation.cc',
   'renew/renew_text.cc',
   'rollout/rollout_notes.cc',

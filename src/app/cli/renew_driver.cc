@@ -11,6 +11,7 @@
 #include "app/cli/renew_targets.h"
 #include "app/cli/renew_watch.h"
 #include "base/safe_text.h"
+#include "cli/renew/renew_order.h"
 #include "cli/renew/renew_rotation.h"
 #include "cli/tasks/task_choice.h"
 #include "config/text.h"
@@ -37,6 +38,8 @@ constexpr Duration kLostRotationWait = 1min;
 constexpr Duration kAbsentRotationWait = 5s;
 // A replaced worker usually finishes its requests, and so frees its slot, within this time.
 constexpr Duration kSpareSlotWait = 2min;
+// The command looks for this long which tasks get requests. A shorter look would miss more of them on a quiet site.
+constexpr Duration kBusyTasksLook = 1s;
 // The timeout for journalctl is short, because its output only adds detail to an error message.
 constexpr Duration kJournalWait = 3s;
 
@@ -315,6 +318,22 @@ class OneRenewal {
   bool can_undo_ = true;
 };
 
+/// Returns the tasks that are to be renewed, beginning with those that get requests.
+std::vector<cli::TaskRenewal*> in_order_of_renewal(Client& client, std::vector<cli::TaskRenewal>& tasks) {
+  std::vector<cli::TaskRenewal*> given;
+  for (cli::TaskRenewal& task : tasks) {
+    if (task.result == RenewResult::kUntouched) given.push_back(&task);
+  }
+  if (given.size() < 2) return given;
+  Client member = client.at(client.socket().empty() ? given[0]->socket : client.socket());
+  const Result<cli::ClusterSnapshot> earlier = member.fresh_cluster();
+  if (!earlier.ok()) return given;
+  client.host.pause(kBusyTasksLook);
+  const Result<cli::ClusterSnapshot> later = member.fresh_cluster();
+  return cli::order_renewals(given, cli::TaskTable(earlier.value()),
+                             cli::TaskTable((later.ok() ? later : earlier).value()));
+}
+
 /// Turns the result of a task that went wrong after its renewal into a failure.
 void blame_renewed_task(const cli::Casualty& casualty, std::vector<cli::TaskRenewal>& tasks) {
   for (cli::TaskRenewal& task : tasks) {
@@ -351,12 +370,12 @@ cli::Outcome run_renew(Client& client, const RenewRun& run, std::vector<cli::Tas
   }
   const auto is_untouched = [](const cli::TaskRenewal& task) { return task.result == RenewResult::kUntouched; };
   std::span<const cli::TaskRenewal> unannounced = tasks;
-  for (cli::TaskRenewal& task : tasks) {
-    if (!should_continue || !is_untouched(task)) continue;
-    OneRenewal renewal(client_of(task), run, watch, task);
+  if (!should_continue) return cli::tell_renewals(tasks, client.format);
+  for (cli::TaskRenewal* const task : in_order_of_renewal(client, tasks)) {
+    OneRenewal renewal(client_of(*task), run, watch, *task);
     renewal.renew(std::exchange(unannounced, {}));
     if (std::any_of(tasks.begin(), tasks.end(), is_untouched)) renewal.await_warm_up();
-    should_continue = task.went_well() && !watch.casualty();
+    if (!task->went_well() || watch.casualty()) break;
   }
   if (watch.casualty()) blame_renewed_task(*watch.casualty(), tasks);
   return cli::tell_renewals(tasks, client.format);

@@ -128,6 +128,7 @@ Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
   std::string not_renewed;
   std::string unknown;
   bool has_begun = false;
+  bool has_failure = false;
   for (const TaskRenewal& task : tasks) {
     const RenewResult result = task.result;
     std::string& list = result == RenewResult::kRenewed   ? renewed
@@ -135,9 +136,14 @@ Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
                                                           : not_renewed;
     list.append(list.empty() ? "" : ", ").append(task.name);
     has_begun = has_begun || &list != &not_renewed || result == RenewResult::kFailed;
+    has_failure = has_failure || result == RenewResult::kFailed;
     if (task.went_well()) continue;
     out.exit_code = kExitFailed;
     if (result != RenewResult::kUntouched) tell_renewal_problem(task, out.errors);
+  }
+  for (const TaskRenewal& task : tasks) {
+    if (!has_failure || task.result != RenewResult::kRenewed || !task.report.is_untested) continue;
+    out.errors.push_back(task.name + ": it runs its new program, which no request has tested; renew it again too");
   }
   if (out.exit_code == 0 && !has_begun && !tasks.empty() && tasks[0].result == RenewResult::kSkipped) {
     out = failed(kExitFailed, "all of these tasks are stopping or on standby");

@@ -145,8 +145,9 @@ void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const
   find_full_queues(task, out);
   if (task.failed_renewal && !report.own.stopping) {
     out.push_back({std::string(report.own.name), "the last renewal failed: " + *task.failed_renewal,
-                   admin::kRestartRunsRejected,
-                   "put a working program and its settings in place, and renew or reload the task"});
+                   std::string(admin::kRestartRunsRejected) +
+                       "; any task that was renewed with it while getting no requests runs it untested",
+                   "put a working program and its settings in place, and renew or reload all tasks that got this one"});
   }
 }
 

@@ -5,6 +5,7 @@
 #include "admin/output_lines.h"
 #include "base/rng.h"
 #include "base/safe_text.h"
+#include "cli/renew/renew_order.h"
 #include "cli/renew/renew_rotation.h"
 #include "cli/renew/renew_text.h"
 
@@ -30,6 +31,41 @@ ClusterSnapshot look_with(int port, std::uint32_t proxies_in_rotation) {
 
 Kind kind_of(const ClusterSnapshot& before, const ClusterSnapshot& now) {
   return judge_renewed("a", std::array<std::uint32_t, 1>{81}, before, now).kind;
+}
+
+TEST_CASE("renew: the tasks that get requests come first, and an idle backup comes last") {
+  ClusterSnapshot earlier = look_with(81, 2);
+  std::vector<admin::Server>& servers = earlier.sidecars[0].servers;
+  servers[0].requests = 7;
+  servers.push_back(servers[0]);
+  servers[1].node = "b";
+  servers[1].address = "10.0.0.2:81";
+  ClusterSnapshot now = earlier;
+  admin::Server& a = now.sidecars[0].servers[0];
+  admin::Server& b = now.sidecars[0].servers[1];
+  std::array<TaskRenewal, 2> tasks{{{"a", ""}, {"b", ""}}};
+  const auto first = [&] {
+    return order_renewals({&tasks[0], &tasks[1]}, TaskTable(earlier), TaskTable(now))[0]->name;
+  };
+  CHECK(first() == "a");
+  SUBCASE("a backup") {
+    a.backup = servers[0].backup = 1;
+    CHECK(first() == "b");
+    a.requests = 20;
+    CHECK(first() == "a");
+  }
+  SUBCASE("clients that have moved") {
+    a.traffic.emplace().requests = 100;
+    b.requests = 20;
+    CHECK(first() == "b");
+  }
+  SUBCASE("a stray request during a reload") {
+    servers[1].traffic.emplace().requests = 100;
+    b.proxies_in_rotation = 0;
+    a.requests = 8;
+    a.traffic.emplace().requests = 1;
+    CHECK(first() == "b");
+  }
 }
 
 TEST_CASE("renew: a slot comes free only if its server is leaving of its own accord") {
