@@ -13,6 +13,7 @@ void visit(V& v, Traffic& x) {
   v("aborts", x.aborts);
   v("status_4xx", x.status_4xx);
   v("unanswered", x.unanswered);
+  v("waiting", x.waiting);
   v("response_ms", x.response_ms);
   v("past_requests", x.past_requests);
   v("past_failures", x.past_failures);

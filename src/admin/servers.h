@@ -34,6 +34,9 @@ struct Traffic {
   std::optional<std::uint32_t> status_4xx{};
   // This is set only if the server seems to hang. It counts the requests that it has got since its last response.
   std::optional<std::uint32_t> unanswered{};
+  // This counts the HTTP requests that have come since the last response and still wait, if there are several. They may
+  // be long polls.
+  std::optional<std::uint32_t> waiting{};
 };
 
 using TagPairs = std::vector<std::pair<std::string, std::string>>;

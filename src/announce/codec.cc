@@ -410,6 +410,7 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.recent_retries = note.recent_retries;
     to.response_ms_plus_one = note.response_ms_plus_one;
     to.unanswered = note.unanswered;
+    to.waiting = note.waiting;
     to.by_hand = note.by_hand;
     to.backup = note.backup;
     to.proxies_excused = note.proxies_excused;
@@ -456,6 +457,7 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.recent_retries = from.recent_retries;
     note.response_ms_plus_one = from.response_ms_plus_one;
     note.unanswered = from.unanswered;
+    note.waiting = from.waiting;
     note.by_hand = from.by_hand;
     note.backup = from.backup;
     note.proxies_excused = from.proxies_excused;

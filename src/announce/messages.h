@@ -221,6 +221,7 @@ struct ServerNote {
   std::uint32_t backup = 0;
   std::uint32_t proxies_excused = 0;
   std::uint32_t unanswered = 0;
+  std::uint32_t waiting = 0;
   bool lacks_spare_slot = false;
 };
 

@@ -45,7 +45,7 @@ std::string renewal_fault_text(const task::RenewalProgress& progress, const conf
     case Fault::kNotInRotation: return "HAProxy did not take the new worker into rotation";
     case Fault::kTaskStops: return std::string(admin::kTaskIsStopping);
     case Fault::kFailsRequests: return "the new worker failed its probation";
-    case Fault::kUndone: return "a command has undone the renewal";
+    case Fault::kUndone: return "a command has undone the renewal, because this or another renewed task failed";
     case Fault::kNone: break;
   }
   return {};

@@ -67,8 +67,13 @@ void ChangeJudge::distrust_history() {
 }
 
 bool ChangeJudge::awaits_answer() const {
-  const auto is_mute = [](const auto& entry) { return entry.second.is_asked && !entry.second.has_answered; };
-  return std::any_of(watched_.begin(), watched_.end(), is_mute);
+  for (const auto& [name, watched] : watched_) {
+    if (watched.is_asked && !watched.has_answered) return true;
+    for (const auto& [backend, silence] : watched.silences) {
+      if (silence.has_begun()) return true;
+    }
+  }
+  return false;
 }
 
 bool ChangeJudge::has_seen_requests(const std::string& task) const {
@@ -120,7 +125,11 @@ ChangeJudge::Life ChangeJudge::life_of(const TaskRow& row) {
 }
 
 void ChangeJudge::OldVersion::add_server(const admin::Server& server, const RequestTally& fresh) {
-  if (server.traffic) window += RequestTally::of(*server.traffic);
+  if (server.traffic) {
+    window += RequestTally::of(*server.traffic);
+    response_ms = std::max(response_ms, server.traffic->response_ms.value_or(0));
+    has_waiting = has_waiting || server.traffic->waiting >= Silence::kRequestsLeast;
+  }
   latest += fresh;
   hangs = hangs || is_hung_server(server);
   is_ejected = is_ejected || is_ejected_for_errors(server) || is_ejected_without_answers(server);
@@ -130,6 +139,8 @@ void ChangeJudge::OldVersion::update(const OldVersion& seen) {
   // After a switch the old version gets no more requests. We keep the last window that had enough of them.
   if (seen.window.requests >= std::min(window.requests, kLatestOldRequests)) window = seen.window;
   (latest += seen.latest).limit(kLatestOldRequests);
+  response_ms = std::max(response_ms, seen.response_ms);
+  has_waiting = seen.window.requests > 0 || seen.has_waiting ? seen.has_waiting : has_waiting;
   hangs = hangs || seen.hangs;
   is_ejected = is_ejected || seen.is_ejected;
   is_unhealthy = is_unhealthy || seen.is_unhealthy;
@@ -149,20 +160,35 @@ ChangeJudge::OldVersion ChangeJudge::best_old_version(const std::string& backend
   return best;
 }
 
+void ChangeJudge::count_own_requests(Instant now, const TaskRow& row, Watched& watched) {
+  struct Seen {
+    std::uint32_t waiting = 0;
+    bool has_answered = false;
+  };
+  std::map<std::string, Seen> by_backend;
+  for (const auto& [sidecar, server] : row.servers) {
+    const RequestTally fresh = meter_.take(now, sidecar->name, *server);
+    watched.is_asked |= server->requests.value_or(0) >= kAskedRequestsLeast;
+    watched.has_answered |= server->traffic && server->traffic->response_ms.has_value();
+    (watched.requests[server->pool] += fresh).limit(kLatestNewRequests);
+    Seen& seen = by_backend[server->pool];
+    if (server->traffic) seen.waiting += server->traffic->waiting.value_or(0);
+    seen.has_answered |= fresh.requests > fresh.failures;
+  }
+  for (const auto& [backend, seen] : by_backend) watched.silences[backend].update(now, seen.waiting, seen.has_answered);
+}
+
 void ChangeJudge::count_requests(Instant now, const TaskTable& table) {
   std::map<OldKey, OldVersion> seen;
   for (const auto& [name, row] : table.rows()) {
-    const auto watched = watched_.find(name);
+    if (const auto watched = watched_.find(name); watched != watched_.end()) {
+      count_own_requests(now, row, watched->second);
+      continue;
+    }
     const Life life = life_of(row);
     const auto before = lives_.find(name);
     for (const auto& [sidecar, server] : row.servers) {
       const RequestTally fresh = meter_.take(now, sidecar->name, *server);
-      if (watched != watched_.end()) {
-        watched->second.is_asked |= server->requests.value_or(0) >= kAskedRequestsLeast;
-        watched->second.has_answered |= server->traffic && server->traffic->response_ms.has_value();
-        (watched->second.requests[server->pool] += fresh).limit(kLatestNewRequests);
-        continue;
-      }
       if (server->state == admin::ServerState::kGone) continue;
       if (!version_tag_.empty())
         seen[{server->pool, version_of_server(*server, version_tag_)}].add_server(*server, fresh);
@@ -207,6 +233,12 @@ void ChangeJudge::judge_requests(const std::string& name, const TaskRow& row, co
     if (tally.fails_most(best_old_version(backend).failure_rate(), watched.part)) {
       return report(Casualty::Kind::kFailsRequests, name, "fails most of its requests");
     }
+  }
+  for (const auto& [backend, silence] : watched.silences) {
+    const OldVersion old = best_old_version(backend);
+    const bool is_prompt = old.window.requests >= Silence::kRequestsLeast && !old.has_waiting && !old.hangs;
+    if (is_prompt && silence.is_hang(std::chrono::milliseconds(old.response_ms)))
+      return report(Casualty::Kind::kFailsRequests, name, "accepts requests and answers none");
   }
   for (const ServerAtSidecar& each : row.servers) {
     const OldVersion old = best_old_version(each.server->pool);

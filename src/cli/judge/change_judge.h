@@ -20,6 +20,7 @@
 
 #include "base/time.h"
 #include "cli/judge/request_tally.h"
+#include "cli/judge/silence.h"
 #include "cli/tasks/task_table.h"
 
 namespace shoal::cli {
@@ -62,8 +63,9 @@ class ChangeJudge {
 
   /// Returns the first casualty. Later snapshots do not change it.
   [[nodiscard]] const std::optional<Casualty>& casualty() const { return casualty_; }
-  /// Returns true if a watched task has got requests, and has not been seen to answer any. It may have only long polls.
-  /// But it may also hang, which a sidecar takes some seconds to tell, and longer if HAProxy reloads meanwhile.
+  /// Returns true if a watched task has got requests, and has not been seen to answer any of late. It may have only
+  /// long polls. But it may also hang, which a sidecar takes some seconds to tell, and longer if HAProxy reloads
+  /// meanwhile.
   [[nodiscard]] bool awaits_answer() const;
   /// Returns true if the task is watched, and has finished a request since.
   [[nodiscard]] bool has_seen_requests(const std::string& task) const;
@@ -86,10 +88,13 @@ class ChangeJudge {
     std::map<std::string, RequestTally> requests;  // The keys are backends.
     bool is_asked = false;
     bool has_answered = false;
+    std::map<std::string, Silence> silences{};  // The keys are backends.
   };
   struct OldVersion {
-    RequestTally window;  // This sums the servers' reports, which cover 10 to 20 s.
-    RequestTally latest;  // This has only the last few requests, so it shows an outage that has just begun.
+    RequestTally window;            // This sums the servers' reports, which cover 10 to 20 s.
+    RequestTally latest;            // This has only the last few requests, so it shows an outage that has just begun.
+    std::uint32_t response_ms = 0;  // This is the longest mean response time that a server has reported.
+    bool has_waiting = false;       // True if a server has had many requests waiting, as it has with long polls.
     bool hangs = false;
     bool is_ejected = false;
     bool is_unhealthy = false;
@@ -105,6 +110,7 @@ class ChangeJudge {
   [[nodiscard]] OldVersion best_old_version(const std::string& backend) const;
   [[nodiscard]] static Life life_of(const TaskRow& row);
   void count_requests(Instant now, const TaskTable& table);
+  void count_own_requests(Instant now, const TaskRow& row, Watched& watched);
   void judge_life(Instant now, const std::string& name, const TaskRow& row, Watched& watched);
   void judge_requests(const std::string& name, const TaskRow& row, const Watched& watched);
   void report(Casualty::Kind kind, const std::string& task, std::string what);

@@ -18,6 +18,8 @@ void add_counts(Instant now, const sidecar::ServerTraffic& from, admin::Traffic&
   const sidecar::Tally recent = from.recent(now);
   to.aborts = to.aborts.value_or(0) + recent.aborts;
   to.status_4xx = to.status_4xx.value_or(0) + recent.status_4xx;
+  const auto waiting = static_cast<std::uint32_t>(std::min<std::uint64_t>(from.unanswered(), from.waiting()));
+  if (from.is_http() && waiting > 1) to.waiting = to.waiting.value_or(0) + waiting;
   if (recent.requests > 0) {
     to.window_ms = std::max(to.window_ms, static_cast<std::uint32_t>(to_ms(from.recent_span(now))));
     to.requests += recent.requests;

@@ -102,6 +102,27 @@ TEST_CASE("the judge notices a task that hangs, unless the old version hangs too
   }
 }
 
+TEST_CASE("the judge notices a task that falls silent, unless the old version was slow or had long polls") {
+  Pair pair;
+  pair.serve(false, 100, 0);
+  admin::Traffic old = pair.server(false).traffic.value_or(admin::Traffic());
+  const char* verdict = "";
+  SUBCASE("the old version is prompt") { verdict = "accepts requests and answers none"; }
+  SUBCASE("the old version is slow") { old.response_ms = 5000; }
+  SUBCASE("the old version has long polls") { old.waiting = 30; }
+  pair.server(false).traffic = old;
+  pair.change();
+  pair.serve(true, 10, 0);
+  CHECK(pair.look().empty());
+  CHECK_FALSE(pair.judge.awaits_answer());
+  admin::Traffic silent = pair.server(true).traffic.value_or(admin::Traffic());
+  silent.waiting = 6;
+  pair.server(true).traffic = silent;
+  for (int second = 0; second < 8; ++second) CHECK(pair.look().empty());
+  CHECK(pair.judge.awaits_answer());
+  CHECK(pair.look() == verdict);
+}
+
 TEST_CASE("the judge notices each way in which a task can die, but not the crashes before the change") {
   Pair pair;
   admin::Member& member = pair.cluster.members[1];

@@ -106,3 +106,18 @@ def test_evidence_a_deployment_waits_for_the_probation_of_an_earlier_one(scene):
         end(earlier, 1, ["switching back"])
         end(later, 1, ["switching back", "serving now: version=v1\n"])
     check(runs(old), "the old task was stopped")
+
+
+@test(seconds=90)
+def test_evidence_a_version_that_falls_silent_late_in_its_probation_on_a_quiet_site_is_taken_back(scene):
+    service = behind_a_proxy(scene)
+    old = start_serving(service)
+    with Traffic(service.port, rate=3, seconds=70) as traffic:
+        traffic.wait(8)
+        deploying = service.begin("version=v2 --probation 6s", background(service.task("bad", "v2")))
+        wait_until(lambda: sum(name == "bad" for _, _, name in list(traffic.answers)) > 5, 30, "answers of v2")
+        pathlib.Path(scene.path("bad.mode")).write_text("delay=25", encoding="ascii")
+        check(any("switching back" in line for line in deploying.stdout), "the deployment has not switched back")
+        check(runs(old), "the old task was stopped")
+        deploying.kill()
+        deploying.wait()
