@@ -1,7 +1,5 @@
 #include "sidecar/rotation/planned_pauses.h"
 
-#include <algorithm>
-
 #include "sidecar/rotation/share_progress.h"
 #include "sidecar/table/former_servers.h"
 
@@ -23,9 +21,11 @@ bool has_stepped_aside(const Candidate& server) {
 share::VersionId version_of(const share::Share& named) { return share::version_id(named.tag, named.value); }
 
 bool is_chosen_version(const share::Rule& rule, share::VersionId version) {
-  return std::any_of(rule.shares.begin(), rule.shares.end(), [&](const share::Share& each) {
-    return version_of(each) == version && rule.wanted(rule.position_of(each)) > 0;
-  });
+  share::Side side = share::kOthers;
+  for (const share::Share& each : rule.shares) {
+    if (version_of(each) == version) side = rule.position_of(each);
+  }
+  return rule.wanted(side) > 0;
 }
 
 /// Returns the main version while a canary has a share, and otherwise the version that served last, or 0.

@@ -289,3 +289,20 @@ def test_requests_wait_for_the_previous_version_if_the_new_one_fails_during_its_
             pathlib.Path(scene.path(version)).touch()
             app.wait_served_by("v2")
         app.choose("v2")
+
+
+@test(seconds=90)
+def test_requests_wait_for_the_previous_version_after_a_rollback_whose_rule_does_not_name_it(scene):
+    app = App(scene)
+    previous = app.first("v1")
+    app.switch_to("v2")
+    app.before_start("v1", f"while [ ! -e {scene.path('go')} ]; do sleep 0.2; done")
+    previous.stop()
+    previous.start()
+    time.sleep(2)
+    run(app.proxy, f"share {POOL} version=v2 0% --timeout 5s")
+    time.sleep(0.5)
+    with app.clients("v1"):
+        time.sleep(2)
+        pathlib.Path(scene.path("go")).touch()
+        app.wait_served_by("v1")
