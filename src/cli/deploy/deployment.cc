@@ -15,6 +15,9 @@ namespace {
 constexpr Duration kDeployProgressEvery = 15s;
 // A sidecar's report may be incomplete for a moment, so a deployment waits this long before it refuses to begin.
 constexpr Duration kSettleTime = 3s;
+constexpr Duration kSwitchBackPatience = 2min;
+// A rollback waits this long for a task of the previous version that is starting.
+constexpr Duration kRollbackPatience = 15s;
 // If a version is still unjudged this long after its switch, assume that nobody is judging it.
 constexpr Duration kProbationsLastUpTo = 2min;
 
@@ -59,7 +62,7 @@ void Deployment::on_snapshot(DeploySnapshot snapshot) {
 
 DeployStep Deployment::next(Instant now) {
   now_ = now;
-  if (!options_.rolls_back && phase_ <= Phase::kConfirming) {
+  if (!options_.rolls_back && (phase_ <= Phase::kConfirming || phase_ == Phase::kSwitchingBack)) {
     if (std::string line = sidecars_.take_absence(now, snapshot_.shares); !line.empty()) tell("wait", std::move(line));
   }
   if (sidecars_.is_behind(now, snapshot_.shares)) return {};
@@ -74,6 +77,7 @@ DeployStep Deployment::next(Instant now) {
     case Phase::kConfirming: return confirm();
     case Phase::kStoppingOld: return after_stop();
     case Phase::kRollingBack: return after_rollback();
+    case Phase::kSwitchingBack: return after_switch_back();
     case Phase::kFailing: return stop_new();
     case Phase::kStoppingNew: return unpin();
     case Phase::kEnded: break;
@@ -83,7 +87,7 @@ DeployStep Deployment::next(Instant now) {
 
 void Deployment::on_step_failed(Error error) {
   step_error_ = std::move(error);
-  if (phase_ >= Phase::kFailing) tell("note", step_error_.message);
+  if (phase_ >= Phase::kSwitchingBack) tell("note", step_error_.message);
 }
 
 void Deployment::on_command_ended(int status) {
@@ -104,7 +108,7 @@ std::vector<std::string> Deployment::serving() const {
 }
 
 std::string Deployment::unjudged_warning() const {
-  if (!way_back_.exists() || has_verdict_) return {};
+  if (!way_back_.exists() || (has_verdict_ && phase_ != Phase::kSwitchingBack)) return {};
   return tag() + " has not passed its probation, and nothing watches it now; run this command again to judge it, or " +
          rollback_command() + " to return to the old version";
 }
@@ -400,7 +404,26 @@ DeployStep Deployment::switch_back(const std::string& why) {
   // Without a healthy old task, the new tasks must keep running, because they serve until an old one is back.
   keeps_healthy_ = keeps_healthy_ || !has_old;
   static_cast<void>(fail(why));
+  enter(Phase::kSwitchingBack);
   tell("rollback", "switching back to the old version");
+  return {DeployStep::Kind::kSetShares, way_back_.shares()};
+}
+
+/// A switch back fails if the only sidecar is restarting. Nothing else would make it later, so it is repeated.
+DeployStep Deployment::after_switch_back() {
+  const bool is_due = step_error_.code != 0 && (has_amount(share::kWhole) || snapshot_.shares.sidecars.empty());
+  if (!is_due) return stop_new();
+  if (now_ - entered_at_ >= kSwitchBackPatience) {
+    return finish(kExitFailed, "unfinished",
+                  end_.message + "; no sidecar has taken the switch back, so " + tag() +
+                      " keeps its requests until you run " + rollback_command());
+  }
+  const auto answers = [](const admin::SidecarShares& sidecar) { return sidecar.error.empty(); };
+  const auto& sidecars = snapshot_.shares.sidecars;
+  if (!has_held(std::any_of(sidecars.begin(), sidecars.end(), answers), retry_pause_)) return {};
+  retry_pause_ = std::min<Duration>(2 * retry_pause_ + 250ms, 10s);
+  held_ = {};
+  step_error_ = {};
   return {DeployStep::Kind::kSetShares, way_back_.shares()};
 }
 
@@ -460,6 +483,10 @@ DeployStep Deployment::after_stop() {
 
 DeployStep Deployment::roll_back() {
   const Result<share::Rule> change = plan_rollback(snapshot_, options_.backend);
+  const auto is_starting_on_standby = [](const DeployTask& task) {
+    return task.is_active() && !task.is_healthy && !task.has_share && task.failure.empty() && task.refusal.empty();
+  };
+  if (!change.ok() && count_where(tasks_, is_starting_on_standby) > 0 && !has_held(true, kRollbackPatience)) return {};
   if (!change.ok()) return refuse(change.error().message);
   staged_ = change.value();
   staged_.moves_clients = !options_.keeps_clients;

@@ -116,6 +116,7 @@ class Deployment {
     kConfirming,
     kStoppingOld,
     kRollingBack,
+    kSwitchingBack,
     kFailing,
     kStoppingNew,
     kEnded,
@@ -130,6 +131,7 @@ class Deployment {
   DeployStep confirm();
   DeployStep after_stop();
   DeployStep after_rollback();
+  DeployStep after_switch_back();
   DeployStep stop_new();
   DeployStep unpin();
 
@@ -192,6 +194,7 @@ class Deployment {
   Instant entered_at_{};
   Streak held_;
   Instant told_at_{};
+  Duration retry_pause_{};
   Instant waits_for_other_since_ = kNever;
   SidecarWatch sidecars_;
   std::optional<StartWatch> watch_;

@@ -77,7 +77,9 @@ struct Site {
   }
 
   void carry_out(const DeployStep& step, Deployment& deployment) {
-    if (step.kind == Kind::kSetShares) {
+    if (step.kind == Kind::kSetShares && elapsed < refuses_rules_until) {
+      deployment.on_step_failed({kExitFailed, "no sidecar can apply a rule"});
+    } else if (step.kind == Kind::kSetShares) {
       REQUIRE(change_rule(rule, step.shares).empty());
       steps.push_back(to_text(rule));
       if (has_switched() && switch_status != 0) deployment.on_step_failed({switch_status, "no answer"});
@@ -130,6 +132,7 @@ struct Site {
   int command_status = 0;  // A negative status means that the start command never exits.
   int rollout_status = 0;
   int switch_status = 0;
+  Duration refuses_rules_until{};
   bool is_in_maintenance = false;
   const char* rule_after_rollout = "v=2 100%";
   std::function<void(DeploySnapshot&)> meanwhile;
@@ -578,6 +581,28 @@ TEST_CASE_FIXTURE(Site, "a new task that is ejected from another backend without
   CHECK(deploy() == "failed");
   CHECK(has_said("has been ejected from the backend api"));
   CHECK(task("old").is_alive);
+}
+
+TEST_CASE_FIXTURE(Site, "a switch back that no sidecar takes is repeated for a limited time") {
+  Duration outage = 30s;
+  SUBCASE("the sidecar returns") {}
+  SUBCASE("the sidecar stays away") { outage = 5min; }
+  meanwhile = [this, outage](DeploySnapshot&) {
+    if (!has_switched()) return;
+    task("new").is_alive = false;
+    refuses_rules_until = outage;
+  };
+  CHECK(deploy() == (outage == 30s ? "failed" : "unfinished"));
+  CHECK(has_switched() == (outage != 30s));
+  CHECK(has_said("keeps its requests until you run") == has_switched());
+}
+
+TEST_CASE_FIXTURE(Site, "a rollback waits for a task of the previous version that is starting") {
+  tasks = {{"old", "1", false}, {"new", "2"}};
+  set_rule("v=2 100%");
+  options.rolls_back = true;
+  meanwhile = [this](DeploySnapshot&) { task("old").is_ready = elapsed > 4s; };
+  CHECK(deploy() == "done");
 }
 
 TEST_CASE_FIXTURE(Site, "a rollback names the other backends in which the version keeps serving") {
