@@ -39,6 +39,7 @@ void visit(V& v, RenewReport& x) {
   v("backends", x.backends);
   v("probation_ms", x.probation_ms);
   v("warm_up_ms", x.warm_up_ms);
+  v("crashes", x.crashes);
   v("is_undone", x.is_undone);
   v("lacks_hold", x.lacks_hold);
   v("unconfirmed", x.unconfirmed);

@@ -72,7 +72,9 @@ struct RenewReport {
   // task has no probation, and never sets it.
   std::optional<std::int64_t> probation_ms{};
   std::optional<std::int64_t> warm_up_ms{};  // At the time of a success, this much of task.warm_up was left.
-  std::optional<bool> is_undone{};           // This is set if the renewal has failed because of kUndo.
+  // This counts the crashes of the task's earlier workers. It is absent if there were none.
+  std::optional<std::uint32_t> crashes{};
+  std::optional<bool> is_undone{};  // This is set if the renewal has failed because of kUndo.
   // In a response to kCheck, this is set if the worker would be stopped first, and some HAProxy cannot let requests
   // wait meanwhile.
   std::optional<bool> lacks_hold{};

@@ -224,7 +224,7 @@ class OneRenewal {
       say(task_.report.reason);
       // The task judges its own traffic too, but may be unable to ask the sidecars. Outside the probation, a planned
       // drain would look like a failure.
-      if (!watch_.casualty()) watch_.set_watched(task_.name, task_.report.probation_ms.has_value());
+      if (!watch_.casualty()) watch_.set_watched(task_, task_.report.probation_ms.has_value());
       watch_.look(client_);
       return false;
     });
@@ -253,7 +253,7 @@ class OneRenewal {
     using Kind = cli::RenewedRotation::Kind;
     const Instant since = client_.host.now();
     renewed_at_ = since;
-    watch_.set_watched(task_.name, true);
+    watch_.set_watched(task_, true);
     cli::RenewedRotation rotation;
     bool is_checked = false;
     static_cast<void>(client_.poll({std::min(time_left(), kLostRotationWait), kRenewPollFirst, kRenewPollMost}, [&] {

@@ -31,13 +31,14 @@ void RenewWatch::look(Client& task_client) {
   next_look_at_ = relay_.host.now() + kRenewLookPause;
 }
 
-void RenewWatch::set_watched(const std::string& task, bool is_watched) {
+void RenewWatch::set_watched(const cli::TaskRenewal& task, bool is_watched) {
   if (is_watched) {
-    watched_.insert(task);
-    judge_.watch(task);
+    watched_.insert(task.name);
+    judge_.watch(task.name);
+    judge_.excuse_crashes(task.name, task.report.crashes.value_or(0));
   } else {
-    watched_.erase(task);
-    judge_.forget(task);
+    watched_.erase(task.name);
+    judge_.forget(task.name);
   }
 }
 

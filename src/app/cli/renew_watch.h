@@ -8,6 +8,7 @@
 
 #include "app/cli/client/client.h"
 #include "cli/judge/change_judge.h"
+#include "cli/renew/renew_text.h"
 
 namespace shoal::app {
 
@@ -22,7 +23,7 @@ class RenewWatch {
   /// `task_client` if the relay does not respond.
   void look(Client& task_client);
   /// Sets whether the task runs its new worker, and is therefore judged.
-  void set_watched(const std::string& task, bool is_watched);
+  void set_watched(const cli::TaskRenewal& task, bool is_watched);
 
   [[nodiscard]] const std::optional<cli::Casualty>& casualty() const { return judge_.casualty(); }
   [[nodiscard]] bool has_seen_requests(const std::string& task) const { return judge_.has_seen_requests(task); }

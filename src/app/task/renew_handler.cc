@@ -137,6 +137,7 @@ admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
   admin::RenewReport report{admin::RenewState::kRunning, renewal_step_text(progress.stage)};
   if (progress.stage == task::RenewalStage::kQueued && task_.awaits_sidecars()) report.reason = "asking the sidecars";
   if (progress.stage == task::RenewalStage::kProbation) report.probation_ms = to_ms(config_.worker.probation);
+  if (task_.crashes() > 0) report.crashes = task_.crashes();
   if (const std::string obstacle = task_.probation_obstacle(); report.probation_ms && !obstacle.empty())
     report.reason = "the probation waits, because " + obstacle;
   return report;
@@ -159,6 +160,7 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   if (progress.stage == task::RenewalStage::kDone) {
     for (std::size_t i = 0; i < config_.task.services.size(); ++i) report.ports.push_back(task_.port(i));
     report.probation_ms = to_ms(config_.worker.probation);
+    if (task_.crashes() > 0) report.crashes = task_.crashes();
     if (config_.task.warm_up > Duration{}) report.warm_up_ms = to_ms(task_.warm_up_left());
     if (config_.worker.probation > Duration{} && !task_.has_seen_requests()) {
       report.is_untested = true;

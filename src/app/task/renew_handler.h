@@ -37,6 +37,7 @@ class RenewHandler {
     std::function<bool()> needs_new_port;
     std::function<bool()> awaits_sidecars;  // See TaskRenewal::awaits_sidecars.
     std::function<bool()> has_seen_requests;
+    std::function<std::uint32_t()> crashes;
     WorkerSettings& settings;
     /// Rereads the settings and the keyring. `renews` is true if a request for a fresh worker follows.
     std::function<void(bool renews)> reread;

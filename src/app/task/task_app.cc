@@ -501,6 +501,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             .needs_new_port = [this] { return renewal_.needs_new_port(); },
             .awaits_sidecars = [this] { return renewal_.awaits_sidecars(); },
             .has_seen_requests = [this] { return renewal_.has_seen_requests(); },
+            .crashes = [this] { return crashes_; },
             .settings = worker_settings_,
             .reread =
                 [this](bool renews) {

@@ -1,6 +1,7 @@
 #include "cli/judge/change_judge.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "share/rule.h"
@@ -205,11 +206,14 @@ void ChangeJudge::count_requests(Instant now, const TaskTable& table) {
 void ChangeJudge::judge_life(Instant now, const std::string& name, const TaskRow& row, Watched& watched) {
   const Life life = life_of(row);
   const Life last = std::exchange(lives_.try_emplace(name, life).first->second, life);
-  if (!life.failure.empty() && life.failure != last.failure) {
+  std::uint32_t crashes = 0;
+  std::from_chars(life.crashes.data(), life.crashes.data() + life.crashes.size(), crashes);
+  const bool is_old_news = life.runs && watched.old_crashes > 0 && crashes <= watched.old_crashes;
+  if (!is_old_news && !life.failure.empty() && life.failure != last.failure) {
     const std::string how = life.failure.substr(0, life.failure.rfind(" @"));
     return report(Casualty::Kind::kCrashed, name, "has failed: its worker " + how);
   }
-  if (!life.crashes.empty() && life.crashes != last.crashes) {
+  if (!is_old_news && !life.crashes.empty() && life.crashes != last.crashes) {
     return report(Casualty::Kind::kCrashed, name, "has failed: its worker has crashed");
   }
   if (!life.runs && last.runs) return report(Casualty::Kind::kEnded, name, "has ended");

@@ -54,6 +54,8 @@ class ChangeJudge {
   /// up to that snapshot does not count.
   /// `part` is the fraction of the task's requests that its new version gets.
   void watch(const std::string& task, double part = 1);
+  /// Says how often the watched task's earlier workers have crashed. Gossip may bring that news only after the change.
+  void excuse_crashes(const std::string& task, std::uint32_t count) { watched_[task].old_crashes = count; }
   /// Drops the casualty, and all that has counted against the watched tasks so far.
   void begin_again();
   /// Drops what is known of the old version, except for the requests that it has finished since the first snapshot.
@@ -89,6 +91,7 @@ class ChangeJudge {
     bool is_asked = false;
     bool has_answered = false;
     std::map<std::string, Silence> silences{};  // The keys are backends.
+    std::uint32_t old_crashes = 0;
   };
   struct OldVersion {
     RequestTally window;            // This sums the servers' reports, which cover 10 to 20 s.

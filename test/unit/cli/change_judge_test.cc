@@ -141,6 +141,17 @@ TEST_CASE("the judge notices each way in which a task can die, but not the crash
   CHECK(pair.judge.casualty().value_or(Casualty{Kind::kUnhealthy, {}, {}}).kind == expected);
 }
 
+TEST_CASE("the judge does not blame a change for earlier crashes that gossip reports late") {
+  Pair pair;
+  pair.change();
+  pair.judge.excuse_crashes("new", 2);
+  admin::TagPairs& tags = pair.cluster.members[1].tags;
+  tags.emplace_back("shoal_crashes", "2");
+  CHECK(pair.look().empty());
+  tags.back().second = "3";
+  CHECK(pair.look() == "has failed: its worker has crashed");
+}
+
 TEST_CASE("the judge does not take a silent sidecar for the end of a task") {
   Pair pair;
   pair.cluster.members.clear();
