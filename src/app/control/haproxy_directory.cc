@@ -5,6 +5,7 @@
 #include <charconv>
 #include <utility>
 
+#include "app/control/member_sample.h"
 #include "app/control/rule_exchanges.h"
 #include "base/words.h"
 #include "gossip/member_status.h"
@@ -30,6 +31,8 @@ constexpr std::size_t kListBytesMax = announce::kPayloadBytesMax - 80;
 // A message begins with the line "STANDING UNIX_MS SEAL". The last two words are present only with tokens.
 constexpr std::string_view kKnowsThePast = "settled";
 constexpr std::string_view kMayLackThePast = "new";
+
+bool has_haproxy_mark(const serf::Member& sidecar) { return announce::haproxy_mark_in(sidecar.meta()).has_value(); }
 
 }  // namespace
 
@@ -154,25 +157,6 @@ void HaproxyDirectory::refresh(std::function<void()> done) {
   });
 }
 
-/// Returns up to `count` live members with this role, at random.
-std::vector<const serf::Member*> HaproxyDirectory::pick(MemberRole role, std::size_t count) {
-  std::vector<const serf::Member*> picked;
-  std::uint64_t seen = 0;
-  const serf::Members& members = gossip_.members();
-  for (const serf::Slot slot : members.slots()) {
-    const serf::Member& member = members[slot];
-    if (member.status != serf::Status::kAlive || member.role() != role || member.name == gossip_.name()) continue;
-    if (role == MemberRole::kSidecar ? !announce::haproxy_mark_in(member.meta()) : !knows_rules(member)) continue;
-    const std::uint64_t place = rng_.below(++seen);
-    if (picked.size() < count) {
-      picked.push_back(&member);
-    } else if (place < count) {
-      picked[place] = &member;
-    }
-  }
-  return picked;
-}
-
 void HaproxyDirectory::exchange(Reach reach, std::function<void(bool)> done) {
   struct Round {
     std::function<void(bool)> done;
@@ -186,7 +170,9 @@ void HaproxyDirectory::exchange(Reach reach, std::function<void(bool)> done) {
   };
   const std::string message = own_message();
   for (const MemberRole role : {MemberRole::kSidecar, MemberRole::kTask}) {
-    for (const serf::Member* const member : pick(role, role == MemberRole::kTask ? reach.tasks : reach.sidecars)) {
+    const auto partners = role == MemberRole::kTask ? sample_members(gossip_, role, reach.tasks, knows_rules)
+                                                    : sample_members(gossip_, role, reach.sidecars, has_haproxy_mark);
+    for (const serf::Member* const member : partners) {
       if (queries_ == nullptr) {
         queries_ = std::make_unique<QueryClient>(loop_, gossip_, announce::DirectQueries::kPendingMax, kHaproxiesLane);
       }

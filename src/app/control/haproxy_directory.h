@@ -77,7 +77,6 @@ class HaproxyDirectory {
   void refresh(std::function<void()> done);
   /// `done` learns whether a sidecar has responded that knows the cluster's past.
   void exchange(Reach reach, std::function<void(bool)> done);
-  [[nodiscard]] std::vector<const serf::Member*> pick(MemberRole role, std::size_t count);
   [[nodiscard]] std::string own_message();
   /// Returns true if the message comes from a sidecar that knows the cluster's past.
   bool take_message(std::string_view message);

@@ -4,9 +4,8 @@
 #include <array>
 
 #include "announce/rule_codec.h"
+#include "app/control/member_sample.h"
 #include "app/control/rule_exchanges.h"
-#include "base/rng.h"
-#include "reactor/system.h"
 #include "share/rule_page.h"
 
 namespace shoal::app {
@@ -69,25 +68,6 @@ void RuleCopies::amend(admin::BackendShares& shares) const {
   }
 }
 
-/// Returns up to kTasksMost random live tasks.
-std::vector<const serf::Member*> RuleCopies::pick_tasks() const {
-  std::vector<const serf::Member*> picked;
-  if (!gossip_.is_on()) return picked;
-  Rng rng(reactor::entropy_u64());
-  std::uint64_t seen = 0;
-  const serf::Members& members = gossip_.members();
-  for (const serf::Slot slot : members.slots()) {
-    const serf::Member& member = members[slot];
-    if (!is_other_living(gossip_, member, "task") || !knows_rules(member)) continue;
-    if (++seen <= kTasksMost) {
-      picked.push_back(&member);
-    } else if (const std::uint64_t place = rng.below(seen); place < kTasksMost) {
-      picked[place] = &member;
-    }
-  }
-  return picked;
-}
-
 /// Tasks get the rule even if there is a state file, because the file may be lost with the sidecar's container.
 void RuleCopies::offer_next() {
   for (Entry& entry : entries_) {
@@ -99,7 +79,7 @@ void RuleCopies::offer_next() {
     const auto done = [this, backend = entry.backend, change = entry.change](std::optional<Bytes> answer) {
       on_answer(backend, change, answer.has_value());
     };
-    for (const serf::Member* const task : pick_tasks()) {
+    for (const serf::Member* const task : sample_members(gossip_, MemberRole::kTask, kTasksMost, knows_rules)) {
       if (client_.start({task->name.view(), task->endpoint(), announce::kRulesQuery, payload, kOfferWaits}, done)) {
         ++queries_;
       }

@@ -50,7 +50,6 @@ class RuleCopies {
   };
   [[nodiscard]] std::size_t index_of(std::string_view backend) const;
   [[nodiscard]] bool is_pending(const Entry& entry) const;
-  [[nodiscard]] std::vector<const serf::Member*> pick_tasks() const;
   void offer_next();
   void on_answer(const std::string& backend, std::uint64_t change, bool has_rule);
 
