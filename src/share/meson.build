@@ -13,6 +13,7 @@ share_sources = files(
   'rule_memory.cc',
   'rule_page.cc',
   'rule_sync.cc',
+  'switch_watch.cc',
   'weights.cc',
 )
 share_lib = static_library('share', share_sources, implicit_include_directories: false, cpp_args: share_root,

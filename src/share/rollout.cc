@@ -110,6 +110,7 @@ void Rollout::begin_step(Instant now, std::size_t step) {
   passed_counts_ = std::exchange(counts_, {});
   trial_ = {};
   check_ = {};
+  switch_.on_switch();
   judge_.begin(Period::kStep);
 }
 
@@ -171,6 +172,7 @@ void Rollout::on_snapshot(Instant now, const RolloutSnapshot& snapshot) {
     if (plan_.has_check) check_.due_at = earlier(now + kFirstCheckAfter, hold_until_);
   }
   if (!snapshot.sidecars.empty()) take_sample(now, snapshot);
+  if (switch_.is_evident()) return roll_back(Reason::kSwitch);
   if (outage_.excuses(now)) return sit_out_outage(now, snapshot);
   // Extend the hold while new tasks are still missing after an outage, so that they are watched once they return.
   if (outage_.has_seen_outage() && now < deadline_ && any_sidecar(snapshot, lacks_new_tasks))
@@ -181,7 +183,7 @@ void Rollout::on_snapshot(Instant now, const RolloutSnapshot& snapshot) {
   if (reason_ == Reason::kDone && step_ + 1 < plan_.steps.size()) return begin_step(now, step_ + 1);
   if (reason_ == Reason::kDone) phase_ = Phase::kEnded;
   // The deadline does not cut short the --check command or the hold after a trial. Both have their own time limits.
-  if (now >= deadline_ && reason_ >= Reason::kNotApplied && reason_ <= Reason::kTrial) end_at_deadline();
+  if (now >= deadline_ && reason_ >= Reason::kNotApplied && reason_ <= Reason::kTrial) end_at_deadline(now);
 }
 
 /// Pauses the rollout during an outage of both sides, and discards the faults that the outage may have caused. These
@@ -208,7 +210,7 @@ void Rollout::sit_out_outage(Instant now, const RolloutSnapshot& snapshot) {
   const auto has_only_old = [](const SidecarSnapshot& sidecar) {
     return sidecar.new_side.working() == 0 && sidecar.old_side.working() > sidecar.old_side.failing;
   };
-  any_sidecar(snapshot, has_only_old) ? roll_back(Reason::kNoHealthyTask) : end_at_deadline();
+  any_sidecar(snapshot, has_only_old) ? roll_back(Reason::kNoHealthyTask) : end_at_deadline(now);
 }
 
 Duration Rollout::wait_for_old_side(Reason fault, const RolloutSnapshot& snapshot) const {
@@ -242,12 +244,15 @@ bool Rollout::follow_accusation(Instant now, const RolloutSnapshot& snapshot) {
   return true;
 }
 
-void Rollout::end_at_deadline() {
+void Rollout::end_at_deadline(Instant now) {
   // At the timeout, roll back if the new side is currently worse, or if its errors were too sparse for a verdict but
   // add up to too many over the whole step.
   std::optional<Symptom> symptom = has_control_ ? judge_.clearly_worse({.time = kTrialStretch}) : std::nullopt;
   const bool has_lasted = plan_.timeout >= kLastingErrors && counts_.new_side.requests >= plan_.min_requests;
   if (!symptom && has_lasted) symptom = judge_.rejected();
+  // Do not leave failing requests with the route options of an unproven version. The rollout ends once 75% is set.
+  if (!symptom && amount() == kWhole && plan_.has_old_tasks && judge_.do_new_requests_fail())
+    return begin_trial(now, 0);
   phase_ = Phase::kEnded;
   if (!symptom) return;
   symptom_ = symptom;
@@ -291,6 +296,8 @@ void Rollout::take_sample(Instant now, const RolloutSnapshot& snapshot) {
   judge_.add(sample);
   has_served_well_ = has_served_well_ || (sample.ended.new_side.requests > 0 && sample.ended.new_side.failures == 0);
   outage_.on_snapshot(now, snapshot, sample.ended, judge_, accusation_.has_value());
+  if (snapshot.is_applied && (sample.ended.new_side.requests > 0 || outage_.do_both_fail()))
+    switch_.on_poll(sample.span, outage_.do_both_fail() || judge_.do_new_requests_fail());
   if (outage_.excuses(now) && !sample.is_excused) judge_.rewind();
   if (outage_.do_both_fail() || outage_.excuses(now) || accusation_) hold_until_ += sample.span;
 }
@@ -328,11 +335,14 @@ Rollout::Reason Rollout::find_fault(Instant now, const RolloutSnapshot& snapshot
 }
 
 bool Rollout::can_try_old_side(Instant now, const RolloutSnapshot& snapshot) const {
-  if (has_control_ || amount() <= kTrialAmount || phase_ != Phase::kHolding || now >= deadline_) return false;
+  // Old tasks that stand in at 100% have the new version's route options, so their failures prove no outage.
+  const bool has_control = has_control_ && !(amount() == kWhole && outage_.do_both_fail());
+  if (has_control || amount() <= kTrialAmount || phase_ != Phase::kHolding || now >= deadline_) return false;
   return any_sidecar(snapshot, [](const SidecarSnapshot& sidecar) { return sidecar.old_side.healthy > 0; });
 }
 
 void Rollout::begin_trial(Instant now, std::uint32_t relapses) {
+  switch_.on_return(amount() == kWhole && judge_.do_new_requests_fail() && judge_.do_old_requests_fail());
   trial_ = {.since = now, .counts = {}, .relapses = relapses};
   begin_stretch(now);
   must_set_rule_ = true;
@@ -371,6 +381,7 @@ Rollout::Reason Rollout::check_trial(Instant now) {
   if (!is_well) return Reason::kTrial;
   trial_.since = kNever;
   trial_.ended_at = now;
+  switch_.on_switch();
   hold_until_ = std::max(hold_until_, now + kRelapseWithin);
   must_set_rule_ = true;
   return Reason::kHold;

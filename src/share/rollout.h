@@ -8,7 +8,7 @@
 //
 // Once the new side has over 75%, the old side gets too few requests to be a control group, so a bad version cannot be
 // told from a general outage. If failures appear there, the rollout starts a "trial": it returns to 75% until the new
-// side has either proved worse or recovered.
+// side has either proved worse or recovered. It does the same if both sides fail at 100% (see switch_watch.h).
 //
 // A general outage may also hit the new side first (see outage_watch.h). So a fault is first recorded as an Accusation,
 // and causes a rollback only if the old side does not fail too during a wait of 0 to 20 s, depending on the fault.
@@ -25,6 +25,7 @@
 #include "share/outage_watch.h"
 #include "share/rollout_plan.h"
 #include "share/rollout_snapshot.h"
+#include "share/switch_watch.h"
 
 namespace shoal::share {
 
@@ -54,6 +55,7 @@ class Rollout {
     kHangs,
     kCheckFailed,
     kRefusals,  // The new version's route options turn most clients away.
+    kSwitch,    // Both sides failed from the step to 100% until the return to 75%.
     // These reasons end the rollout at once.
     kReplaced,
     kDone,
@@ -83,6 +85,7 @@ class Rollout {
   [[nodiscard]] bool has_failed() const { return has_failed_; }
   [[nodiscard]] bool is_in_trial() const { return trial_.since != kNever; }
   [[nodiscard]] bool do_both_sides_fail() const { return outage_.do_both_fail() || judge_.is_common_outage(); }
+  [[nodiscard]] bool suspects_switch() const { return switch_.suspects(); }
   [[nodiscard]] bool has_control() const { return has_control_; }
   [[nodiscard]] const RolloutPlan& plan() const { return plan_; }
   [[nodiscard]] std::size_t step() const { return step_; }
@@ -141,7 +144,7 @@ class Rollout {
   /// Returns why the step cannot pass yet, or kDone if it has passed.
   Reason check_step(Instant now, const RolloutSnapshot& snapshot);
   Reason check_requests(Instant now);
-  void end_at_deadline();
+  void end_at_deadline(Instant now);
 
   RolloutPlan plan_;
   Judge judge_;
@@ -164,6 +167,7 @@ class Rollout {
   Trial trial_;
   Check check_;
   OutageWatch outage_;
+  SwitchWatch switch_;
   std::optional<Accusation> accusation_;
   bool has_served_well_ = false;  // True if the new side has had a sample with requests and without failures.
 };

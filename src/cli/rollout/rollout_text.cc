@@ -64,6 +64,7 @@ std::string_view reason_name(const share::Rollout& rollout) {
     case Reason::kWorse: return words_for(rollout.symptom().value_or(share::Symptom::kErrors)).name;
     case Reason::kNotHealthy:
     case Reason::kNoHealthyTask: return "unhealthy";
+    case Reason::kSwitch: return "switch";
     case Reason::kCrashes: return "crashes";
     case Reason::kEjected: return "ejected";
     case Reason::kHangs: return "no_answer";
@@ -121,6 +122,8 @@ std::string rollout_reason(const share::Rollout& rollout, const std::string& det
              " of " + std::to_string(rollout.plan().min_requests) + ", see --min-requests)";
     case Reason::kAccused: return "the new tasks are in trouble; waiting to see whether the old ones fail too" + where;
     case Reason::kCommonOutage:
+      if (rollout.suspects_switch())
+        return "both versions failed at 100%; seeing whether a lower share ends that" + where;
       if (!rollout.do_both_sides_fail()) return "the old tasks have failed as well; waiting for all to recover" + where;
       return "the old tasks fail as well, so this says nothing of the new ones" + where;
     case Reason::kInDoubt: return symptom_text(rollout, &SymptomWords::doubt) + ", which may not last";
@@ -136,6 +139,9 @@ std::string rollout_reason(const share::Rollout& rollout, const std::string& det
     case Reason::kRefusals:
       return "the new version's auth, allow or max_body turns most clients away (" + detail +
              "); if that is meant, switch with `shoal share`, or with `shoal deploy` without --steps";
+    case Reason::kSwitch:
+      return "the requests failed at 100%, and recovered at " + share::amount_text(share::Rollout::kTrialAmount) +
+             "; check the new version's route options, which apply only at 100%";
     case Reason::kNoHealthyTask: return "no new task is healthy any more";
     case Reason::kEjected: return "new tasks were ejected";
     case Reason::kHangs: return "the new tasks do not answer their requests";

@@ -180,6 +180,63 @@ TEST_CASE_FIXTURE(RolloutStage, "a trial that finds the old side failing too ret
   CHECK(rollout.reason() == Reason::kDone);
 }
 
+TEST_CASE_FIXTURE(RolloutStage, "if both sides fail at 100%, the return to 75% decides") {
+  serve({50, 0});
+  old_side = {500, 500};
+  CHECK(serve({500, 500}) <= 3s);
+  REQUIRE(rollout.amount() == Rollout::kTrialAmount);
+  SUBCASE("the failures end with it") {
+    old_side = {250, 0};
+    CHECK(serve({750, 0}) <= 3s);
+    CHECK(rollout.reason() == Reason::kSwitch);
+    CHECK(rollout.amount() == 0);
+  }
+  SUBCASE("the failures end later") {
+    serve({500, 500}, 8s);
+    old_side = {250, 0};
+    serve({750, 0});
+    REQUIRE(rollout.amount() == kWhole);
+    serve({1000, 0});
+    CHECK(rollout.reason() == Reason::kDone);
+  }
+  SUBCASE("the failures end later, but come back with 100%") {
+    for (int round = 0; round < 2; ++round) {
+      serve({500, 500}, 8s);
+      old_side = {250, 0};
+      serve({750, 0});
+      old_side = {500, 500};
+      if (round == 0) serve({500, 500});
+    }
+    CHECK(rollout.reason() == Reason::kSwitch);
+  }
+  SUBCASE("the failures outlast the timeout") {
+    serve({500, 500});
+    CHECK(rollout.phase() == Phase::kEnded);
+    CHECK(rollout.amount() == Rollout::kTrialAmount);
+  }
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "a short outage long after the step to 100% counts against nobody") {
+  serve({50, 0});
+  serve({500, 0}, 10s);
+  old_side = {500, 500};
+  serve({500, 500});
+  old_side = {250, 0};
+  serve({750, 0});
+  CHECK(rollout.amount() == kWhole);
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "a timeout does not leave failing requests at 100%") {
+  serve({50, 0});
+  sidecar.old_side.healthy = 0;
+  sidecar.old_side.failing = 4;
+  old_side = {};
+  serve({500, 500});
+  serve({500, 500});
+  CHECK(rollout.phase() == Phase::kEnded);
+  CHECK(rollout.amount() == Rollout::kTrialAmount);
+}
+
 TEST_CASE_FIXTURE(RolloutStage, "an outage that outlasts the timeout leaves the share as it is") {
   serve({50, 0}, 2s);
   sidecar.new_side.healthy = 0;
