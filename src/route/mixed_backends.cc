@@ -23,6 +23,15 @@ RouteSet valid_routes(std::string_view declared) {
   return out;
 }
 
+/// Returns the routes that the declaration names, and those that it redirects to them.
+RouteSet routes_of(const Declaration& declaration) {
+  RouteSet out = valid_routes(declaration.routes);
+  for (const auto& [route, options] : claims_of(declaration).routes) {
+    if (options.is_on(kRedirectTo)) out.insert(route.substr(0, route.find('[')));
+  }
+  return out;
+}
+
 /// Returns true if some route is shared by all of the backend's tasks. A task that declares no routes is assumed to
 /// serve the routes that the settings (`fixed`) assign to its backend.
 bool has_common_route(const MixedBackend& backend, const Routes& fixed) {
@@ -53,13 +62,16 @@ std::string describe_routes(const RouteSet& routes) {
 
 std::vector<MixedBackend> find_mixed_backends(const std::vector<const Router::Task*>& tasks, const Routes& fixed) {
   // Most tasks of a backend declare the same list of routes, so group them first and parse each list only once.
-  std::map<std::string_view, std::map<std::string_view, std::size_t>> declared;
-  for (const Router::Task* const task : tasks) ++declared[task->backend][task->declaration.routes];
+  using Texts = std::pair<std::string_view, std::string_view>;
+  std::map<std::string_view, std::map<Texts, std::vector<const Router::Task*>>> declared;
+  for (const Router::Task* const task : tasks) {
+    declared[task->backend][{task->declaration.routes, task->declaration.options.pairs()}].push_back(task);
+  }
   std::vector<MixedBackend> out;
   for (const auto& [name, texts] : declared) {
     if (texts.size() < 2) continue;
     MixedBackend backend{std::string(name), {}};
-    for (const auto& [text, count] : texts) backend.tasks[valid_routes(text)] += count;
+    for (const auto& [text, alike] : texts) backend.tasks[routes_of(alike[0]->declaration)] += alike.size();
     if (backend.tasks.size() > 1 && !has_common_route(backend, fixed)) out.push_back(std::move(backend));
   }
   return out;

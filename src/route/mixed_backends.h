@@ -5,6 +5,7 @@
 //   routes of A   routes of B   result
 //   shop          admin         mixed: half of the shop's requests reach the admin service
 //   shop          shop, www     not mixed: B is a new version that adds a route
+//   shop          www           not mixed if B has redirect_from=shop, because it is a new version that moves
 //   shop          (none)        mixed, unless the setting proxy.routes assigns shop to this backend
 #pragma once
 

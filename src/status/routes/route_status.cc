@@ -81,9 +81,9 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
   // A task with a refused route is told that it is in rotation nowhere, even if it serves its other routes. Its
   // readiness follows from that count, and a deployment must not replace tasks that have all their routes with it.
   if (!verdict->refusal.empty()) {
-    return lacks_route(
-        Reason::kFix, verdict->refusal,
-        verdict->granted.empty() || verdict->is_closed || !verdict->is_admitted ? "" : ". It serves its other routes");
+    const bool serves = !verdict->granted.empty() && !verdict->is_closed && verdict->is_admitted &&
+                        route::may_serve(router.task(record.index)->role);
+    return lacks_route(Reason::kFix, verdict->refusal, serves ? ". It serves its other routes" : "");
   }
   if (reload && (standing.proxies_up == 0 ? reload->is_loading : !core.instance(0).has_read())) {
     return sidecar::because(standing, Reason::kNone, "HAProxy is being reloaded");

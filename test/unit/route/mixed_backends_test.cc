@@ -30,6 +30,12 @@ TEST_CASE("A backend is mixed if no route is common to all its tasks") {
   CHECK_FALSE(verdict_on({"a.test b.test", "b.test c.test", "c.test a.test"}).empty());
 }
 
+TEST_CASE("A release that moves to another host and redirects the old one does not mix a backend") {
+  const Router::Task before{"web", {"a.test"}, true};
+  const Router::Task after{"web", {"b.test", Options(false, "redirect_from=a.test")}, true};
+  CHECK(find_mixed_backends({&before, &after}, {}).empty());
+}
+
 TEST_CASE("A release that adds, drops, reorders or respells a route does not mix a backend") {
   CHECK(verdict_on({"b.test", "a.test b.test"}).empty());
   CHECK(verdict_on({"a.test c.test", "b.test c.test", "c.test"}).empty());
