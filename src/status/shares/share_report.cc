@@ -128,6 +128,7 @@ class ShareReport {
         if (server.backend != backend_ || !server.gets_requests() || server.adoption.is_foreign()) return;
         if (sidecar::task_of(server, registry) != nullptr) return;
         if (const sidecar::TaskRecord* const moved = sidecar::moved_task_of(server, registry)) {
+          has_moving_task_ = true;
           return add_serving(*moved, rule_.empty() ? share::kOthers : moved->group.side, server.observed().weight);
         }
         weights_[share::kOthers] += server.observed().weight;
@@ -312,6 +313,7 @@ class ShareReport {
     if (side.wanted == 0) return "too few tasks of the chosen version can serve; mend it, or roll it back";
     if (has_slots_ && !haproxy::is_one_of(out_.algorithm, "roundrobin random"))
       return "HAProxy cannot change weights in this backend; use `balance roundrobin` or `hash-type consistent`";
+    if (has_moving_task_) return "a task is changing its port, which takes a moment";
     return "HAProxy's weights are 1 to 256 (less during `slowstart`); run fewer tasks on that side, or more on the "
            "other";
   }
@@ -342,7 +344,8 @@ class ShareReport {
   InlineVector<const sidecar::HaproxyInstance*, sidecar::Options::kProxiesMax> proxies_;
   SideSums tasks_{}, healthy_{}, serving_{}, weights_{}, unanswered_{}, ejected_{}, failing_{}, held_{};
   SideSums serving_backups_{};
-  std::string unknown_server_;  // This sentence names a server that gets requests and has no task, or is empty.
+  bool has_moving_task_ = false;  // True if a task still gets requests at its former port.
+  std::string unknown_server_;    // This sentence names a server that gets requests and has no task, or is empty.
   std::uint32_t foreign_ = 0;
   bool has_slots_ = false;
 };
