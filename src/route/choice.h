@@ -35,6 +35,7 @@ struct Choice {
   Versions rolled_back{};
   // If the last command has set a version to 0%, this names it. Such a command says nothing about other versions.
   std::string set_to_zero{};
+  Versions canaries{};  // These chosen versions have a share beside the main version (Router::Task::is_canary).
 
   /// Returns true if a command, and not the mere end of a share, has left `version` without a share since the rule had
   /// the revision `since`.

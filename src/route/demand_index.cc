@@ -11,13 +11,14 @@ bool is_served(const ClaimedRoute& claimed) { return !claimed.options.is_on(kRed
 
 }  // namespace
 
-void DemandIndex::add(const Claims& claims, bool has_routes) {
+void DemandIndex::add(const Claims& claims, bool has_routes, bool only_tightens) {
   // A task without routes relies on routes from the settings, or on the default route, so its options are meant for
   // them.
-  if (!has_routes && !without_routes_) without_routes_ = claims.shared;
+  if (!has_routes && !without_routes_ && !only_tightens) without_routes_ = claims.shared;
   add_spread("", has_routes ? claims.shared.protection() : claims.shared, claims);
   for (const ClaimedRoute& claimed : claims.routes) {
     if (!is_served(claimed)) continue;
+    if (!only_tightens) oldest_.try_emplace(claimed.route, claimed.options);
     std::vector<Options>& known = by_route_[claimed.route];
     if (std::find(known.begin(), known.end(), claimed.options) == known.end()) known.push_back(claimed.options);
     // The protection of /admin also covers a route /admin/api that an earlier release has left behind.
@@ -32,10 +33,9 @@ void DemandIndex::add_protection(const Claims& claims) {
   Claims reduced{{}, stated_protection(claims.shared)};
   for (const ClaimedRoute& claimed : claims.routes) {
     if (!is_served(claimed)) continue;
-    if (!by_route_.contains(claimed.route)) only_protected_.insert(claimed.route);
     reduced.routes.push_back({claimed.route, stated_protection(claimed.options)});
   }
-  add(reduced, true);
+  add(reduced, true, true);
 }
 
 void DemandIndex::add_spread(std::string_view path, const Options& options, const Claims& claims) {
@@ -48,9 +48,8 @@ void DemandIndex::add_spread(std::string_view path, const Options& options, cons
 }
 
 Options DemandIndex::oldest_for(std::string_view route) const {
-  const auto claimed = by_route_.find(route);
-  const bool is_claimed = claimed != by_route_.end() && !only_protected_.contains(route);
-  return is_claimed ? claimed->second.front() : without_routes_.value_or(Options());
+  const auto claimed = oldest_.find(route);
+  return claimed != oldest_.end() ? claimed->second : without_routes_.value_or(Options());
 }
 
 void DemandIndex::tighten(std::string_view route, Options& options) const {

@@ -6,7 +6,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,8 +16,9 @@ namespace shoal::route {
 
 class DemandIndex {
  public:
-  /// Adds what one declaration claims. Add the oldest declaration first.
-  void add(const Claims& claims, bool has_routes);
+  /// Adds what one declaration claims. Add the oldest declaration first. If `only_tightens` is true, oldest_for()
+  /// ignores the declaration.
+  void add(const Claims& claims, bool has_routes, bool only_tightens);
   /// Adds only the protection of a declaration. Call this after all calls of add().
   void add_protection(const Claims& claims);
 
@@ -40,10 +40,8 @@ class DemandIndex {
 
   void add_spread(std::string_view path, const Options& options, const Claims& claims);
 
-  // The options of the oldest claim come first.
   std::map<std::string, std::vector<Options>, std::less<>> by_route_;
-  // These routes are claimed only by declarations of which nothing but the protection applies.
-  std::set<std::string, std::less<>> only_protected_;
+  std::map<std::string, Options, std::less<>> oldest_;  // This has, for each route, the options of its oldest claim.
   // A spread applies to the routes under the path that is its first key, on any host. The second key is its options.
   std::map<std::string, std::map<std::string, Spread>, std::less<>> by_path_;
   std::optional<Options> without_routes_;  // These are the options of the oldest demand that has no routes.

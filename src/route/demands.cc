@@ -102,15 +102,20 @@ bool Demands::follow(std::string_view backend, const Choice& choice, const Tasks
   List& list = found->second;
   Choice::Versions of_chosen_tasks;
   bool has_changed = false;
+  const bool has_only_canaries =
+      std::includes(choice.canaries.begin(), choice.canaries.end(), tasks.ready.begin(), tasks.ready.end());
   for (Demand& demand : list) {
     demand.is_ending = false;
+    const bool is_canary = choice.canaries.contains(demand.version);
+    has_changed = std::exchange(demand.is_canary, is_canary) != is_canary || has_changed;
     if (demand.tasks > 0) of_chosen_tasks.insert(demand.signature);
     if (demand.tasks > 0 || (demand.version.empty() && !choice.has_rule)) continue;
     if (demand.scope != Scope::kStandIn && choice.chosen.contains(demand.version)) {
       demand.is_dismissed = false;
       has_changed = std::exchange(demand.since, choice.revision) != choice.revision || has_changed;
     }
-    if (tasks.ready.empty()) continue;
+    const bool is_main = demand.scope == Scope::kAll && choice.chosen.contains(demand.version) && !is_canary;
+    if (tasks.ready.empty() || (is_main && has_only_canaries)) continue;
     const bool is_over = is_superseded(demand, choice, tasks);
     if (demand.scope == Scope::kAll && (is_over || tasks.are_all_known || !demand.is_restored)) {
       demand.scope = Scope::kKept;
@@ -169,7 +174,8 @@ DemandIndexes Demands::indexes() const {
   DemandIndexes out;
   for (const auto& [backend, list] : by_backend_) {
     for (const Demand& demand : list) {
-      if (demand.scope == Scope::kAll) out[backend].add(demand.claims, !demand.declaration.routes.empty());
+      if (demand.scope == Scope::kAll)
+        out[backend].add(demand.claims, !demand.declaration.routes.empty(), demand.is_canary);
     }
     for (const Demand& demand : list) {
       if (demand.scope != Scope::kAll) out[backend].add_protection(demand.claims);

@@ -68,7 +68,7 @@ class Demands {
   /// demand may not have been heard from yet, so such a demand stays unless `knows_all_tasks` is true. The demand of a
   /// version stays unless `of_versions` is true.
   bool retire(std::string_view backend, bool knows_all_tasks, bool of_versions);
-  /// Decides which demands without a chosen task stay, and which are ending. Returns true if saved() has changed.
+  /// Decides which demands without a chosen task stay, and which are ending. Returns true if anything has changed.
   bool follow(std::string_view backend, const Choice& choice, const Tasks& tasks);
   [[nodiscard]] bool has_ending(std::string_view backend) const;
   /// Forgets the demands that are ending. REQUIRES: no task that needs them can get a request.
@@ -99,6 +99,7 @@ class Demands {
     bool is_restored = false;
     bool is_dismissed = false;
     bool is_ending = false;
+    bool is_canary = false;
 
     [[nodiscard]] bool is_idle() const { return tasks + stand_ins == 0; }
   };

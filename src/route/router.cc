@@ -66,7 +66,7 @@ const Router::Grant& Router::set_task(std::int64_t now_ms, TaskId id, Task task)
   if (!is_new && claimant.task == task) return claimant.verdict;
   if (claimant.task.backend != task.backend) leave_backend(id, claimant);
   if (const auto backend = backends_.find(task.backend); backend != backends_.end()) backend->second.disputes.clear();
-  has_news_ = has_news_ || claimant.task.role != task.role;
+  has_news_ = has_news_ || claimant.task.role != task.role || claimant.task.is_canary != task.is_canary;
   claimant.task = std::move(task);
   claimant.claims = claims_of(claimant.task.declaration);
   claimant.signature = claimant.task.declaration.is_protected() ? protection_signature(claimant.claims) : "";
@@ -243,7 +243,8 @@ bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, c
     const Claims& claims = claimant.claims;
     const bool is_declared = route == kAnyHost ? claims.shared.pairs() == pairs
                                                : std::any_of(claims.routes.begin(), claims.routes.end(), is_same);
-    return is_declared && claimant.task.role == Role::kChosen && grants(claimant.verdict, route);
+    const bool yields = claimant.task.is_canary && !asker.is_canary;
+    return is_declared && !yields && claimant.task.role == Role::kChosen && grants(claimant.verdict, route);
   };
   std::optional<TaskId>& witness = backend->second.disputes[route].witness;
   if (witness && declares_them(*witness)) return true;
@@ -258,6 +259,7 @@ bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, co
   const Entry* const entry = table_.find(route);
   if (entry == nullptr || entry->target.options.pairs() == wanted.pairs() || rules_.fixed.contains(route)) return true;
   if (task.role != Role::kChosen) return true;
+  if (task.is_canary && entry->origin.version != task.version) return false;
   if (!task.is_ready || !knowledge_.has_peers_routes || are_options_wanted(now_ms, route, *entry, task)) return false;
   // Proxies that see different tasks could overwrite each other's options forever. To break the tie, a proxy that has
   // already rewritten the options once gives way to options that sort after its own.

@@ -18,7 +18,8 @@
 //
 // If the backend has a rule, all of that holds only for the tasks of the chosen versions (choice.h). A task on standby
 // changes no option, and gets its new routes only when its version is chosen. A rollback takes those routes back
-// (router_additions.cc).
+// (router_additions.cc). A canary sets only the options of the routes that it has added, even while the main version
+// has no task, because those tasks may merely be restarting.
 //
 // During a network partition, two proxies may grant one route to different backends. Afterwards the newer entry
 // normally wins. But if a proxy knows that the earlier owner had tasks the whole time, it reissues the earlier entry
@@ -64,6 +65,8 @@ class Router {
     Role role = Role::kChosen;
     std::string version{};       // This is empty if the backend has no rule.
     std::uint64_t revision = 0;  // This is Choice::revision.
+    // True if the task is chosen, but the rule gives the rest of the requests to another version, the "main" one.
+    bool is_canary = false;
     friend bool operator==(const Task&, const Task&) = default;
   };
   struct Grant {

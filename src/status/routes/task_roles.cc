@@ -36,6 +36,18 @@ bool is_down_or_marked(const sidecar::Server& server) {
          decision.mark != sidecar::Mark::kNone || server.has_failed_check();
 }
 
+/// Returns the side whose route options apply. That is the side that gets the rest of the requests or, if the shares
+/// leave no rest, the largest share.
+share::Side main_side_of(const share::Rule& rule) {
+  const share::Share* const whole = rule.whole();
+  share::Side main = whole == nullptr ? share::kOthers : rule.position_of(*whole);
+  if (rule.wanted(main) > 0) return main;
+  for (const share::Share& each : rule.shares) {
+    if (rule.wanted(rule.position_of(each)) > rule.wanted(main)) main = rule.position_of(each);
+  }
+  return main;
+}
+
 }  // namespace
 
 void TaskRoles::survey() {
@@ -81,10 +93,13 @@ void TaskRoles::assign(const sidecar::TaskRecord& record, const route::Router::T
     task.role = is_known ? before->role : route::Role::kUndecided;
     task.version = is_known ? before->version : "";
     task.revision = is_known ? before->revision : 0;
+    task.is_canary = is_known && before->is_canary;
     return;
   }
   task.role = rule == nullptr ? route::Role::kChosen : role_of(record, *rule);
   task.revision = rule == nullptr ? 0 : rule->version;
+  task.is_canary =
+      rule != nullptr && task.role == route::Role::kChosen && record.group.side != main_side_of(rule->rule);
   task.version.clear();
   if (rule == nullptr) return;
   const bool is_named = record.group.side < rule->rule.shares.size();
@@ -110,7 +125,9 @@ route::Choice TaskRoles::choice_of(std::string_view backend, const route::Choice
     if (!version.empty() && rule.wanted(side) > 0) out.chosen.insert(version);
   }
   for (const share::Share& each : rule.shares) {
-    if (found->is_rolled_back(rule.position_of(each))) out.rolled_back.insert(share::tag_text(each));
+    const share::Side side = rule.position_of(each);
+    if (rule.wanted(side) > 0 && side != main_side_of(rule)) out.canaries.insert(share::tag_text(each));
+    if (found->is_rolled_back(side)) out.rolled_back.insert(share::tag_text(each));
   }
   const share::Share& last = rule.shares[rule.shares.size() - 1];
   if (last.amount == 0) out.set_to_zero = share::tag_text(last);

@@ -26,7 +26,7 @@ class TaskRoles {
   /// Notes which backends are served by a healthy task of a chosen version. Call this before a series of assign().
   void survey();
 
-  /// Sets the role, version and revision of `task`. `before` is what the router has of the task, or null.
+  /// Sets the fields of `task` that depend on the rule. `before` is what the router has of the task, or null.
   void assign(const sidecar::TaskRecord& record, const route::Router::Task* before, route::Router::Task& task) const;
   [[nodiscard]] route::Choice choice_of(std::string_view backend, const route::Choice::Versions& versions) const;
   [[nodiscard]] std::uint64_t revision_of(std::string_view backend) const;

@@ -63,7 +63,8 @@ void VersionFollower::update_roles(std::int64_t unix_ms, std::set<std::string>& 
     const announce::BackendRole& role = core_.registry()[id].announcement->role;
     has_stand_ins_ = has_stand_ins_ || (task.role == route::Role::kStandIn && role.is_protected && !role.is_backup);
     has_versions_ = has_versions_ || !task.version.empty();
-    if (task.role == known->role && task.version == known->version && task.revision == known->revision) continue;
+    const bool has_same_part = task.role == known->role && task.is_canary == known->is_canary;
+    if (has_same_part && task.version == known->version && task.revision == known->revision) continue;
     touched.insert(task.backend);
     task.declaration = known->declaration;
     const route::Router::Grant before = *router_.verdict(id);

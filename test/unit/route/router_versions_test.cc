@@ -105,6 +105,28 @@ TEST_CASE_FIXTURE(Site, "A canary does not loosen the protection of a chosen ver
   CHECK(options() == "auth=a");
 }
 
+TEST_CASE_FIXTURE(Site, "A route has the options of the main version, also while only a canary runs") {
+  SUBCASE("a task has added the route") {}
+  SUBCASE("the settings have the route") { router.set_rules({.fixed = {{"a.com", {"web"}}}, .applies_options = true}); }
+  const auto run_canary = [this] {
+    choice = {static_cast<std::uint64_t>(now_ms += 100), true, {"v=1", "v=2"}, {}, {}, {"v=2"}};
+    claim(1, Role::kChosen, "a.com", "timeout=1m");
+    const Declaration declaration{"a.com", Options(false, "timeout=5ms")};
+    router.set_task(now_ms, 2, {"web", declaration, true, Role::kChosen, "v=2", choice.revision, true});
+    follow();
+  };
+  run_canary();
+  router.remove_task(1);
+  follow();
+  CHECK(options() == "timeout=1m");
+  claim(1, Role::kChosen, "a.com", "timeout=1m");
+  claim(2, Role::kChosen, "a.com", "timeout=5ms");
+  choose(2);
+  CHECK(options() == "timeout=5ms");
+  run_canary();
+  CHECK(options() == "timeout=1m");
+}
+
 TEST_CASE_FIXTURE(Site, "Neither the end of a share nor the start of a deployment loosens, also after a restart") {
   claim(1, Role::kChosen, "a.com", "auth=a max_body=1K");
   router.remove_task(1);

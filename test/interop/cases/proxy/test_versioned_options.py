@@ -176,6 +176,64 @@ def test_a_rollout_between_two_protections_fails_no_client_that_both_admit(scene
 
 
 @test(seconds=150)
+def test_a_rollout_rolls_back_options_that_fail_both_versions(scene):
+    site = Site(scene)
+    site.start("v1")
+    site.share("version=v1 100%")
+    site.start("v2", "timeout=5ms", state="standby")
+    visitors = Visitors(site, url=f"{APP}/?ms=40")
+    run(site.proxy, "rollout web version=v2 --steps 50,100 --hold 4s --min-requests 20 --timeout 20s", 1,
+        ["rolled back", "recovered at 75%"])
+    visitors.finish()
+    site.expect({f"{APP}/?ms=40": "v1"})
+
+
+def restart_beside_a_canary(site):
+    def check_options(when):
+        hold_true(lambda: all("X-Canary" not in one.client.get(APP).headers for one in site.proxies), 1, when)
+    old = site.start("v1")
+    site.share("version=v2 0%")
+    site.start("v2", "response_header=X-Canary: yes", state="standby")
+    site.share("version=v2 5%")
+    check(old.stop() == 0, "the task's exit code")
+    check_options("the options stay while the main version is away")
+    check(site.proxy.stop() == 0, "the proxy's exit code")
+    site.proxy.start()
+    wait_until(lambda: site.who() == "v2", 40, "the canary to serve")
+    check_options("the options stay after the proxy's restart")
+    site.wait_state(old.start(), "serving")
+    check_options("the options stay when the main version is back")
+    site.share("version=v2 100%")
+    wait_until(lambda: "X-Canary" in site.client.get(APP).headers, 20, "the canary's options")
+    site.share("version=v2 75%")
+    wait_until(lambda: "X-Canary" not in site.client.get(APP).headers, 20, "the main version's options")
+
+
+@test(seconds=150)
+def test_a_restart_of_the_main_version_gives_a_canary_no_options(scene):
+    restart_beside_a_canary(Site(scene, proxies=2))
+
+
+@test(seconds=150)
+def test_a_restart_of_the_main_version_gives_a_canary_no_options_with_etcd(scene):
+    restart_beside_a_canary(Site(scene, with_etcd=True))
+
+
+@test(seconds=120)
+def test_doctor_is_right_about_a_moved_host_and_a_refused_route(scene):
+    site = Site(scene)
+    site.start("v1")
+    site.share("version=v1 100%")
+    site.start("v2", f"redirect_from={APP}", routes=("www.app.test",), state="standby")
+    site.proxy.wait_serving(option_task(scene, site.proxy, "other", "other.test"))
+    site.proxy.wait_refused(site.task("v3", routes=(APP, "other.test")).start(), "belongs to the backend")
+    found = str(doctor.of(site.proxy))
+    check("in common" not in found and "serves its other routes" not in found, f"on standby: {found}")
+    site.share("version=v3 50%")
+    wait_until(lambda: "serves its other routes" in str(doctor.of(site.proxy)), 20, "the task to serve")
+
+
+@test(seconds=150)
 def test_a_rollback_between_two_protections_never_empties_the_backend(scene):
     site = Site(scene)
     site.start("v1", AUTH)
