@@ -54,10 +54,11 @@ void PauseHolds::on_reply(Instant now, std::uint32_t tag, std::string_view reply
   const std::uint64_t own_errors = all.totals.status_5xx - std::min(all.totals.status_5xx, errors_of_servers);
   Watch& watch = watches_[backend];
   // HAProxy can give up on requests for reasons that the sidecar cannot see, such as an old hold.lua. Deleting a server
-  // also raises `own_errors`, so compare only readings with the same servers.
-  const bool is_comparable = now - watch.read_at < kPauseRenewalGap && servers == watch.servers;
+  // also raises `own_errors`, and so does the timeout of a request that a server has got before the pause.
+  const bool is_comparable =
+      now - watch.read_at < kPauseRenewalGap && servers == watch.servers && watch.at_servers == 0;
   const bool has_failures = is_comparable && own_errors > watch.own_errors && all.active_servers == 0;
-  watch = {watch.renew_at, now, servers, own_errors};
+  watch = {watch.renew_at, now, servers, own_errors, at_servers};
 
   // hold.lua lets no request wait while three quarters of `maxconn` are in use.
   const haproxy::Info& info = session_.info();

@@ -34,6 +34,7 @@ class PauseHolds {
     Instant read_at;
     std::uint32_t servers;
     std::uint64_t own_errors;  // Counts the 5xx responses of the backend that none of its servers has sent.
+    std::uint64_t at_servers;  // Counts the requests that the servers are still handling.
   };
 
   PlannedPauses& pauses_;
