@@ -85,9 +85,11 @@ std::vector<std::string> RolloutNotes::take() {
 std::vector<std::string> RolloutNotes::gone_sidecars(const admin::ShareAnswer& answer) const {
   std::vector<std::string> lines;
   for (const std::string& name : sidecars_) {
-    if (std::find(answer.lost.begin(), answer.lost.end(), name) == answer.lost.end()) continue;
-    lines.push_back("note: the sidecar " + plain_text(name) +
-                    " has gone; a HAProxy without a sidecar keeps its current weights");
+    const auto is_it = [&name](const admin::SidecarShares& sidecar) { return sidecar.name == name; };
+    if (std::any_of(answer.sidecars.begin(), answer.sidecars.end(), is_it)) continue;
+    const bool has_haproxy = std::find(answer.lost.begin(), answer.lost.end(), name) != answer.lost.end();
+    lines.push_back("note: the sidecar " + plain_text(name) + " has gone" +
+                    (has_haproxy ? "; a HAProxy without a sidecar keeps its current weights" : ""));
   }
   return lines;
 }

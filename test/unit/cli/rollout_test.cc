@@ -58,9 +58,9 @@ TEST_CASE_FIXTURE(ToV2, "each note is given once, and a sidecar that has gone is
   CHECK(has(notes.take().at(0), "at 100% a new task gets about 10 times the load"));
   notes.on_snapshot(answer, {});
   answer.sidecars.pop_back();
-  CHECK(notes.gone_sidecars(answer).empty());  // Its HAProxy has stopped too, or has another sidecar.
+  CHECK(notes.gone_sidecars(answer).at(0) == "note: the sidecar b has gone");
   answer.lost = {"b"};
-  CHECK(notes.gone_sidecars(answer).at(0).starts_with("note: the sidecar b has gone"));
+  CHECK(notes.gone_sidecars(answer).at(0).ends_with("keeps its current weights"));
 }
 
 TEST_CASE_FIXTURE(ToV2, "a line of progress has the time, the share and both sides, and only the end has a result") {

@@ -68,7 +68,7 @@ class Release:
         """Starts `shoal rollout`, and returns the process once it has begun its first step."""
         program = subprocess.Popen([*before, *self.argv("rollout", POOL, f"version={version}", *words, at=at)],
                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        line = program.stdout.readline()
+        line = next((line for line in iter(program.stdout.readline, "") if "warning: " not in line), "")
         check("step 1 of" in line, line or program.stderr.read())
         return program
 
