@@ -103,6 +103,9 @@ struct BackendShares {
   // If `shoal deploy` manages the backend, this has the tag of each rolled-back version whose tasks still run, and
   // their number. It is not serialized either.
   std::vector<std::pair<std::string, std::uint64_t>> rolled_back_tasks{};
+  // This is the tag of a version that `shoal deploy` has switched to and not judged, while older tasks stand by. It is
+  // not serialized.
+  std::string unjudged{};
 };
 
 struct SidecarShares {

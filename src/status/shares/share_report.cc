@@ -276,6 +276,11 @@ class ShareReport {
                " is rolled back and still gets requests, because no other task can serve",
            "start tasks of a good version");
     }
+    const share::Share* const whole = rule_.whole();
+    if (whole != nullptr && healthy_[share::kOthers] > 0 &&
+        share::DeploymentRecord(found_->census.memory().deployment).is_unjudged(*whole)) {
+      out_.unjudged = share::tag_text(*whole);
+    }
     if (const std::uint64_t before = found_->tasks_before_rollback(serving, rolled_back); before > 0) {
       warn("after the rollback, " + std::string(sidecar::few_tasks_text(serving, before).view()),
            "start more tasks of the good version");

@@ -70,6 +70,11 @@ void add_share_findings(const admin::BackendShares& shares, std::vector<admin::F
         "stop its tasks in their service manager, or with `shoal drain --backend " + shares.backend + " --tag " + tag +
             " --stop`");
   }
+  if (!shares.unjudged.empty()) {
+    add(shares.unjudged + " has not passed its probation",
+        "unless `shoal deploy` is still running, nothing switches back if that version fails",
+        "run `shoal deploy " + shares.backend + " " + shares.unjudged + "` while the backend has requests");
+  }
   for (const std::string& note : shares.notes) {
     if (is_rule_met(shares)) {
       admin::Finding& finding = add(note, "requests may not be shared exactly as " + rule + " says", "");
