@@ -28,8 +28,8 @@ struct Traffic {
   // requests, or if another member relayed the sidecar's data.
   std::vector<std::uint32_t> past_requests;
   std::vector<std::uint32_t> past_failures;  // Failures are errors plus retries.
-  // These two counts are included in `requests`. An abort is a request that the client abandoned. Both are absent if
-  // the row was fetched from the sidecar by gossip.
+  // These two counts are included in `requests`. An abort is a request that the client abandoned. If the row was
+  // fetched from the sidecar by gossip, `aborts` is absent, and so is a `status_4xx` of 0.
   std::optional<std::uint32_t> aborts{};
   std::optional<std::uint32_t> status_4xx{};
   // This is set only if the server seems to hang. It counts the requests that it has got since its last response.

@@ -411,6 +411,7 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.response_ms_plus_one = note.response_ms_plus_one;
     to.unanswered = note.unanswered;
     to.waiting = note.waiting;
+    to.recent_4xx = note.recent_4xx;
     to.by_hand = note.by_hand;
     to.backup = note.backup;
     to.proxies_excused = note.proxies_excused;
@@ -458,6 +459,7 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.response_ms_plus_one = from.response_ms_plus_one;
     note.unanswered = from.unanswered;
     note.waiting = from.waiting;
+    note.recent_4xx = from.recent_4xx;
     note.by_hand = from.by_hand;
     note.backup = from.backup;
     note.proxies_excused = from.proxies_excused;

@@ -222,6 +222,7 @@ struct ServerNote {
   std::uint32_t proxies_excused = 0;
   std::uint32_t unanswered = 0;
   std::uint32_t waiting = 0;
+  std::uint32_t recent_4xx = 0;
   bool lacks_spare_slot = false;
 };
 

@@ -24,7 +24,7 @@ cli_sources = files(
   'explain/url_text.cc',
   'explain/url_verdict.cc',
   'judge/change_judge.cc',
-  'judge/request_tally.cc', 'judge/silence.cc',
+  'judge/request_tally.cc', 'judge/silence.cc', 'judge/lost_haproxies.cc',
   'renew/renew_order.cc',
   'renew/renew_rotation.cc',
   'renew/renew_text.cc',

@@ -48,6 +48,7 @@ announce::ServerNote note_of(const admin::Server& server) {
     out.recent_retries = traffic->retries;
     out.unanswered = traffic->unanswered.value_or(0);
     out.waiting = traffic->waiting.value_or(0);
+    out.recent_4xx = traffic->status_4xx.value_or(0);
     if (traffic->response_ms) out.response_ms_plus_one = *traffic->response_ms + 1;
   }
   out.key.assign_cut(std::string_view(server.key).substr(0, kReasonCut));
@@ -80,6 +81,7 @@ admin::Server server_of(const announce::ServerNote& note) {
     out.traffic = {note.window_ms, note.recent_requests, note.recent_errors, note.recent_retries, {}, {}, {}};
     if (note.unanswered > 0) out.traffic->unanswered = note.unanswered;
     if (note.waiting > 0) out.traffic->waiting = note.waiting;
+    if (note.recent_4xx > 0) out.traffic->status_4xx = note.recent_4xx;
     if (note.response_ms_plus_one > 0) out.traffic->response_ms = note.response_ms_plus_one - 1;
   }
   out.key = note.key.view();

@@ -30,6 +30,7 @@ void SidecarPoll::begin() {
     if (turn->next_at != kNever) turn->next_at = began_at_;
   }
   haproxies_ = {};
+  lost_ = {};
   has_haproxies_ = false;
   has_asked_etcd_ = task_.etcd.sidecars() == nullptr;
 }
@@ -121,6 +122,7 @@ void SidecarPoll::take(Source& source, Instant asked_at, const admin::SidecarSer
   source.asked_at = asked_at;
   source.heard_at = task_.loop.now();
   source.list = *list;
+  lost_.on_list(source.heard_at, *list);
   ++version_;
 }
 
@@ -157,7 +159,7 @@ task::Sight SidecarPoll::sight() const {
   for (const std::string& name : awaited()) {
     const auto found = sources_.find(name);
     sight.until = earlier(sight.until, found != sources_.end() ? found->second.asked_at : Instant{});
-    sight.is_lost = sight.is_lost || is_unseen(name);
+    sight.is_lost = sight.is_lost || is_unseen(name) || lost_.has_lost_one(name);
   }
   return sight;
 }
@@ -166,8 +168,9 @@ std::string SidecarPoll::obstacle() const {
   if (began_at_ == kNever) return {};
   if (is_etcd_lost()) return haproxies_.error;
   for (const std::string& name : awaited()) {
-    if (!is_unseen(name)) continue;
     const std::string shown = plain_text(name);
+    if (!is_unseen(name) && lost_.has_lost_one(name)) return "a HAProxy of the sidecar " + shown + " does not answer";
+    if (!is_unseen(name)) continue;
     std::string text = "the sidecar ";
     text.append(shown).append(" does not answer; start it, or run `shoal force-leave ").append(shown);
     return text.append("` if its HAProxy is gone for good");

@@ -13,6 +13,7 @@
 #include "admin/servers.h"
 #include "app/control/server_queries.h"
 #include "app/task/task_parts.h"
+#include "cli/judge/lost_haproxies.h"
 #include "task/probation_clock.h"
 
 namespace shoal::app {
@@ -83,6 +84,7 @@ class SidecarPoll {
   Cluster cluster_;
   Instant began_at_ = kNever;
   std::map<std::string, Source> sources_;
+  cli::LostHaproxies lost_;
   std::size_t queries_pending_ = 0;
   std::uint64_t version_ = 0;
   admin::Haproxies haproxies_;

@@ -366,7 +366,7 @@ DeployStep Deployment::confirm() {
   const bool has_old = way_back_.exists() || count_where(tasks_, is_healthy_old_task) > 0;
   switch (probation_.judge(
       now_, {has_old, missing.empty(), pending.empty(), is_in_maintenance(snapshot_.shares, options_.backend),
-             clients_stay_behind(snapshot_.shares, options_.backend)})) {
+             clients_stay_behind(snapshot_.shares, options_.backend), !snapshot_.shares.lost.empty()})) {
     case Probation::Verdict::kRunning: return {};
     case Probation::Verdict::kPassed: return stop_old();
     case Probation::Verdict::kInMaintenance:
@@ -377,6 +377,8 @@ DeployStep Deployment::confirm() {
     case Probation::Verdict::kOverdue: break;
   }
   if (!pending.empty()) return leave_unfinished("a sidecar has not switched (" + to_text(pending[0]) + ")");
+  if (!probation_.unseen().empty())
+    return leave_unfinished("a HAProxy of the sidecar " + probation_.unseen() + " does not answer");
   return switch_back(missing);
 }
 

@@ -32,6 +32,11 @@ void Probation::on_snapshot(Instant now, const DeployTasks& tasks, const Cluster
     if (task.is_new() && (task.is_healthy || !has_begun_)) judge_.watch(task.name);
   }
   judge_.on_snapshot(now, cluster);
+  unseen_.clear();
+  for (const admin::SidecarServers& sidecar : cluster.sidecars) {
+    lost_.on_list(now, sidecar);
+    if (lost_.has_lost_one(sidecar.name)) unseen_ = sidecar.name;
+  }
 }
 
 /// The judge takes over from StartWatch, which has dealt with all failures so far. Some of the tasks that have the new
@@ -54,7 +59,8 @@ Probation::Verdict Probation::judge(Instant now, const Facts& facts) {
   const Duration length = facts.has_old ? std::max(length_, kServingTime) : Duration{};
   const bool is_shielded = facts.has_old && facts.is_in_maintenance;
   const bool has_served = serving_.has_lasted(now, facts.serves, length);
-  const bool is_tested = tested_.has_lasted(now, facts.serves && !is_shielded, length);
+  const bool is_seen = (unseen_.empty() && !facts.misses_a_sidecar) || !facts.has_old;
+  const bool is_tested = tested_.has_lasted(now, facts.serves && is_seen && !is_shielded, length);
   const bool may_hang =
       facts.has_old && judge_.awaits_answer() && now - switched_at_ < length + ChangeJudge::kAnswerWait;
   if (facts.is_applied && !may_hang) {
@@ -63,7 +69,7 @@ Probation::Verdict Probation::judge(Instant now, const Facts& facts) {
     if (has_served && is_shielded) return Verdict::kInMaintenance;
   }
   const bool is_late = now - switched_at_ >= std::max(length, kServingTime) + kServingTimeout;
-  return is_late && !(facts.serves && facts.is_applied) ? Verdict::kOverdue : Verdict::kRunning;
+  return is_late && !(facts.serves && facts.is_applied && is_seen) ? Verdict::kOverdue : Verdict::kRunning;
 }
 
 std::string Probation::casualty() const {

@@ -10,6 +10,7 @@
 #include "cli/deploy/deploy_tasks.h"
 #include "cli/deploy/streak.h"
 #include "cli/judge/change_judge.h"
+#include "cli/judge/lost_haproxies.h"
 
 namespace shoal::cli {
 
@@ -30,7 +31,8 @@ class Probation {
     bool serves = false;      // This is true if enough new tasks are in rotation.
     bool is_applied = false;  // This is true if every sidecar has switched.
     bool is_in_maintenance = false;
-    bool do_clients_stay = false;  // See clients_stay_behind().
+    bool do_clients_stay = false;   // See clients_stay_behind().
+    bool misses_a_sidecar = false;  // This is true if a HAProxy may be serving without its sidecar.
   };
   enum class Verdict : std::uint8_t {
     kRunning,
@@ -55,16 +57,20 @@ class Probation {
   /// Describes the first new task that has gone wrong, or returns "" if there is none.
   [[nodiscard]] std::string casualty() const;
   [[nodiscard]] bool fails_requests() const;
+  /// Returns the name of a sidecar that no longer shows all its HAProxies, or "".
+  [[nodiscard]] const std::string& unseen() const { return unseen_; }
   /// Drops the casualty, if there is one.
   void pardon();
 
  private:
   const Duration length_;
   ChangeJudge judge_;
+  LostHaproxies lost_;
+  std::string unseen_;
   bool has_begun_ = false;
   Instant switched_at_ = kNever;
   Streak serving_;
-  Streak tested_;  // This counts only the time outside a maintenance.
+  Streak tested_;  // This counts only the time outside a maintenance, in which every HAProxy is seen.
 };
 
 }  // namespace shoal::cli

@@ -15,6 +15,8 @@ constexpr double kLatestOldRequests = 20;
 // is still noticed soon. A much smaller number would take a moment's trouble on a busy site for a broken version.
 constexpr double kLatestNewRequests = 1000;
 
+constexpr double kServedOldRequestsLeast = 10;
+
 // Fewer unanswered requests than this do not prolong a probation.
 constexpr std::uint64_t kAskedRequestsLeast = 5;
 
@@ -234,8 +236,14 @@ void ChangeJudge::judge_life(Instant now, const std::string& name, const TaskRow
 
 void ChangeJudge::judge_requests(const std::string& name, const TaskRow& row, const Watched& watched) {
   for (const auto& [backend, tally] : watched.requests) {
-    if (tally.fails_most(best_old_version(backend).failure_rate(), watched.part)) {
+    const OldVersion old = best_old_version(backend);
+    if (tally.fails_most(old.failure_rate(), watched.part)) {
       return report(Casualty::Kind::kFailsRequests, name, "fails most of its requests");
+    }
+    // The old version must have shown that the clients' requests can be served at all.
+    if (old.window.requests - old.window.failures - old.window.refusals >= kServedOldRequestsLeast &&
+        tally.refuses_nearly_all(std::max(old.window.refusal_rate(), old.latest.refusal_rate()), watched.part)) {
+      return report(Casualty::Kind::kFailsRequests, name, "answers nearly all of its requests with a 4xx status");
     }
   }
   for (const auto& [backend, silence] : watched.silences) {

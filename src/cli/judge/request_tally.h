@@ -13,15 +13,19 @@ namespace shoal::cli {
 struct RequestTally {
   double requests = 0;  // This counts each attempt of a retried request, and includes the failures.
   double failures = 0;
+  double refusals = 0;  // This counts the 4xx responses.
 
   [[nodiscard]] static RequestTally of(const admin::Traffic& traffic);
   RequestTally& operator+=(const RequestTally& other);
-  /// Scales both counts down, so that at most `most` requests remain.
+  /// Scales the counts down, so that at most `most` requests remain.
   void limit(double most);
   [[nodiscard]] double failure_rate() const { return requests > 0 ? failures / requests : 0; }
   /// Returns true if more than half of the requests failed that a version with `old_failure_rate` would have served.
   /// A few stray errors never suffice. If the new version got only a `part` of the requests, only that part counts.
   [[nodiscard]] bool fails_most(double old_failure_rate, double part = 1) const;
+  [[nodiscard]] double refusal_rate() const { return requests > 0 ? refusals / requests : 0; }
+  /// Works like fails_most() for 4xx responses. Clients cause those too, so it needs nearly all requests, and more.
+  [[nodiscard]] bool refuses_nearly_all(double old_refusal_rate, double part) const;
 };
 
 class RequestMeter {

@@ -102,6 +102,18 @@ TEST_CASE("the judge notices a task that hangs, unless the old version hangs too
   }
 }
 
+TEST_CASE("the judge notices a task that answers only with 4xx, unless the old version got such requests too") {
+  for (const std::uint32_t old_refusals : {10U, 80U}) {
+    Pair pair;
+    pair.server(false).traffic = {.window_ms = 10'000, .requests = 100, .status_4xx = old_refusals};
+    pair.change();
+    pair.server(true).traffic = {.requests = 15, .status_4xx = 15};
+    CHECK(pair.look().empty());
+    pair.server(true).traffic = {.requests = 40, .status_4xx = 39};
+    CHECK(pair.look().empty() == (old_refusals == 80));
+  }
+}
+
 TEST_CASE("the judge notices a task that falls silent, unless the old version was slow or had long polls") {
   Pair pair;
   pair.serve(false, 100, 0);

@@ -605,6 +605,33 @@ TEST_CASE_FIXTURE(Site, "a rollback waits for a task of the previous version tha
   CHECK(deploy() == "done");
 }
 
+TEST_CASE_FIXTURE(Site, "the probation starts again after one of a sidecar's HAProxies was away") {
+  Duration back_at = 20s;
+  SUBCASE("it returns") {}
+  SUBCASE("it stays away") { back_at = 5min; }
+  options.probation = 10s;
+  meanwhile = [this, back_at](DeploySnapshot& seen) {
+    if (has_switched() && elapsed < back_at) return;
+    for (admin::Server& server : seen.cluster.sidecars[0].servers) {
+      server.proxies = 2;
+      server.proxies_in_rotation *= 2;
+      server.proxies_standby *= 2;
+    }
+  };
+  CHECK(deploy() == (back_at == 20s ? "done" : "unfinished"));
+  CHECK(task("old").is_alive == (back_at != 20s));
+  CHECK(elapsed >= 29s);
+}
+
+TEST_CASE_FIXTURE(Site, "the probation starts again after a sidecar was absent") {
+  options.probation = 10s;
+  meanwhile = [this](DeploySnapshot& seen) {
+    if (has_switched() && elapsed < 20s) seen.shares.lost = {"other"};
+  };
+  CHECK(deploy() == "done");
+  CHECK(elapsed >= 30s);
+}
+
 TEST_CASE_FIXTURE(Site, "a rollback names the other backends in which the version keeps serving") {
   tasks = {{"old", "1"}, {.name = "new", .version = "2", .backends = {"web", "api"}}};
   set_rule("v=2 100%");

@@ -1,10 +1,11 @@
 """Tests that a deployment stops the old tasks only after requests have shown that the new version works."""
 import contextlib
 import http.client
+import os
 import pathlib
 import threading
 
-from rig import POOL, check, test, wait_until
+from rig import POOL, PROGRAMS, PYTHON, check, http_get, test, wait_until
 from rig.cli.commands import ask, end, run
 from rig.clients import Traffic
 from rig.shares.deployments import background, behind_a_proxy, runs
@@ -73,6 +74,7 @@ def test_evidence_with_keep_old_sticky_clients_stay_and_the_next_run_judges_the_
         client.wait_for("old")
         service.deploy("version=v2 --probation 4s --keep-old", command, says=["kept version=v2 from being tested"])
         check(client.last == (200, "old"), f"the client has got {client.last}")
+        check("version=v2 has not passed its probation" in str(service.sidecar.get("/v1/findings")), "the finding")
         run(service.sidecar, f"share {POOL} version=v2 100% --move-clients")
         service.deploy("version=v2 --probation 4s --keep-old", command, 1, ["switching back"])
         client.wait_for("old")
@@ -121,3 +123,20 @@ def test_evidence_a_version_that_falls_silent_late_in_its_probation_on_a_quiet_s
         check(runs(old), "the old task was stopped")
         deploying.kill()
         deploying.wait()
+
+
+@test(seconds=90)
+def test_evidence_a_version_that_answers_only_400_is_taken_back_by_deploy_and_renew(scene):
+    scene.has_probation = True
+    service = behind_a_proxy(scene)
+    # A worker keeps the mode that it has found at its start.
+    mode, script = scene.path("old.mode"), 'cp "$1" "$1.$$" && exec "$2" "$3" old "$1.$$"'
+    command = ["/bin/sh", "-c", script, "sh", mode, PYTHON, os.path.join(PROGRAMS, "release_worker.py")]
+    old = start_serving(service, more={"worker": {"command": command}})
+    with Traffic(service.port, rate=20, seconds=80) as traffic:
+        traffic.wait(40)
+        service.deploy("version=v2", background(service.task("bad", "v2", "status=400")), 1, ["a 4xx status"])
+        traffic.wait(len(traffic.answers) + 40)
+        pathlib.Path(mode).write_text("status=400", encoding="ascii")
+        run(old, "renew", 1, ["a 4xx status"])
+    check(http_get(service.port, "/")[0] == 200, "the old worker does not serve")

@@ -144,3 +144,17 @@ def test_an_unseen_haproxy_in_etcd_does_not_make_a_task_stop_its_worker_first(sc
     sidecar.start()
     site.task.log.wait_for("the new generation serves", 40, mark)
     site.expect("v3")
+
+
+@test(seconds=90)
+def test_an_unseen_probation_waits_for_a_haproxy_that_has_stopped(scene):
+    site = Site(scene, ["first"])
+    command = site.renew_until_probation("v2", status=500)
+    time.sleep(1.5)
+    site.haproxies[0].kill()
+    await_line(command, "the probation waits, because a HAProxy of the sidecar first")
+    hold_true(lambda: site.workers() == 2, 6, "that both workers run")
+    site.haproxies[0].start()
+    with site.traffic():
+        end(command, 1, ["fails most of its requests", "the old worker is still serving"])
+    site.expect("v1")
