@@ -21,15 +21,36 @@ bool take_time(std::string_view& text, std::int64_t& out) {
 
 std::string origin_word(const Origin& origin) {
   if (origin.version.empty()) return {};
-  return " +" + percent_encoded(origin.version) + "," + std::to_string(origin.revision) +
-         (origin.is_takeover ? ",t" : ",");
+  std::string out = " +" + percent_encoded(origin.version) + "," + std::to_string(origin.revision) + ",";
+  if (!origin.is_takeover()) return out;
+  out.append(percent_encoded(origin.former.backend)).append(",").append(std::to_string(origin.former_since_ms));
+  return out.append(",").append(percent_encoded(origin.former.options.text()));
 }
 
 Origin parse_origin(std::string_view word) {
   Origin out{percent_decoded(take_until(word, ',')).value_or("")};
   std::string_view revision = take_until(word, ',');
-  out.is_takeover = word.starts_with('t');
-  return !out.version.empty() && take_time(revision, out.revision) ? out : Origin();
+  if (out.version.empty() || !take_time(revision, out.revision)) return {};
+  if (word.empty()) return out;
+  const std::string backend = percent_decoded(take_until(word, ',')).value_or("");
+  std::string_view since = take_until(word, ',');
+  const std::optional<std::string> options = percent_decoded(take_until(word, ','));
+  if (!is_backend_name(backend) || backend.starts_with(kReservedPrefix)) return {};
+  if (!options || !take_time(since, out.former_since_ms)) return {};
+  out.former = {backend, Options::from_text(*options)};
+  return out;
+}
+
+/// Shortens the entry's origin until the entry fits into a Page.
+void fit_origin(std::string_view route, Entry& entry) {
+  const auto fits = [&] { return entry_line(route, entry).size() <= RouteTable::kLineMax; };
+  if (entry.origin.version.empty() || fits()) return;
+  // A route that is given back without its protection stays closed until a task of its backend declares the options.
+  Options& options = entry.origin.former.options;
+  const bool is_protected = options.is_protected();
+  options = Options(options.strips_prefix(), "");
+  if (is_protected) options.put(kUnreadable, {"true"});
+  if (!fits()) entry.origin = {};
 }
 
 }  // namespace
@@ -103,10 +124,9 @@ bool RouteTable::put(std::string_view route, const Entry& entry) {
   }
   // Copy the arguments first, because they may point into the row that is erased below.
   Rows::value_type row(route, Row{entry, ++changes_});
-  Origin& origin = row.second.entry.origin;
-  if (!origin.version.empty() && entry_line(route, entry).size() > kLineMax) origin = {};
+  fit_origin(route, row.second.entry);
   if (known != rows_.end()) erase(known);
-  if (!origin.version.empty()) with_origin_.insert(row.first);
+  if (!row.second.entry.origin.version.empty()) with_origin_.insert(row.first);
   const Rows::value_type& added = *rows_.insert(std::move(row)).first;
   by_change_.emplace(changes_, &added);
   if (added.second.entry.is_removed()) {

@@ -22,7 +22,11 @@ struct Origin {
   std::string version{};  // This is empty if the route has no origin.
   // This is the Choice::revision under which the route was added, or 0 if the version has merely stood in.
   std::int64_t revision = 0;
-  bool is_takeover = false;  // True if the route belonged to another backend before.
+  // If the version has taken the route over from another backend, these fields hold what a rollback restores.
+  Target former{};
+  std::int64_t former_since_ms = 0;
+
+  [[nodiscard]] bool is_takeover() const { return !former.backend.empty(); }
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 
@@ -50,6 +54,7 @@ struct Entry {
 
 /// Serializes an entry as "BACKEND SINCE VERSION", followed by the options. BACKEND is "(removed)" for a tombstone.
 /// An origin comes last, as in "+version%3Dv2,REVISION,". That word has no equals sign, so earlier releases skip it.
+/// After a takeover the word continues with "BACKEND,SINCE,OPTIONS" of the former owner.
 [[nodiscard]] std::string to_text(const Entry& entry);
 /// Parses the output of to_text(). Ignores trailing tokens that are not options.
 [[nodiscard]] std::optional<Entry> parse_entry(std::string_view text);
@@ -64,7 +69,7 @@ class RouteTable {
   static constexpr std::size_t kLiveMax = 2 * kRoutesMax;
   static constexpr std::size_t kOwnersMax = 2 * kBackendsMax;
   static constexpr std::size_t kRemovedMax = kRoutesMax;  // Above this number of tombstones, the oldest is dropped.
-  // An entry loses its origin if its entry_line() would be longer than this, and so would not fit into a Page.
+  // A longer entry_line() would not fit into a Page. The entry then loses the former options, or else its whole origin.
   static constexpr std::size_t kLineMax = 600;
 
   struct Row {

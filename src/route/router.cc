@@ -104,7 +104,7 @@ void Router::uncount(const Task& task) {
 void Router::retire_demands(const std::string& backend) {
   const auto known = backends_.find(backend);
   const bool has_successor = known != backends_.end() && known->second.ready_tasks > 0;
-  const bool is_routed = table_.is_owner(backend) || fixed_backends_.contains(backend);
+  const bool is_routed = table_.is_owner(backend) || fixed_backends_.contains(backend) || is_former_owner(backend);
   if ((has_successor || !is_routed) && demands_.retire(backend, knowledge_.has_all_tasks, !is_routed)) ++rule_changes_;
 }
 
@@ -196,6 +196,7 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& r
       return claim;
     }
     if (may_have_unknown_tasks(now_ms, *entry)) return {Outcome::kWaits, {}, is_own};
+    if (!is_own && awaits_restart(now_ms, tasks_.find(id)->second.task, owner)) return {Outcome::kWaits};
   }
   if (!knowledge_.has_peers_routes) return {Outcome::kWaits};
   if (!is_owned && has_too_many_header_routes(route)) {

@@ -105,6 +105,10 @@ class Router {
   /// no tasks, because they may not have contacted us yet. A longer wait would delay moving an abandoned route.
   static constexpr std::int64_t kNewOwnerWaitMs = 5000;
 
+  /// A backend whose last task has stopped may merely be restarting. For this long, no task under a rule gets its
+  /// routes.
+  static constexpr std::int64_t kRestartWaitMs = 30'000;
+
   /// A maintenance message may have this many characters, counted after percent-encoding.
   static constexpr std::size_t kMaintenanceMessageMax = 400;
 
@@ -116,6 +120,8 @@ class Router {
   /// backend.
   const Grant& set_task(std::int64_t now_ms, TaskId id, Task task);
   void remove_task(TaskId id);
+  /// Records that a known task has stopped or failed, which starts kRestartWaitMs. Call it before remove_task().
+  void note_stop(std::int64_t now_ms, TaskId id);
   /// Restores an entry that this proxy has saved to disk. Returns false if the table is full.
   bool load(std::string_view route, const Entry& entry) { return table_.put(route, entry); }
   void load(const Demands::Saved& demand) { demands_.restore(demand); }
@@ -280,7 +286,11 @@ class Router {
   /// Returns the origin that a free route gets if the task takes it. `is_routed` is true if its backend has a route.
   [[nodiscard]] Origin origin_for(const std::string& route, const Task& task, bool is_routed) const;
   [[nodiscard]] bool is_needed(std::string_view route, const Backend& backend) const;
-  /// Removes the route if the version that added it is given up, or drops its origin if the route is there to stay.
+  /// Returns true if the task must leave the routes of `owner` alone, because that backend may be restarting.
+  [[nodiscard]] bool awaits_restart(std::int64_t now_ms, const Task& task, std::string_view owner) const;
+  /// Returns true if a rollback would give the backend a route back.
+  [[nodiscard]] bool is_former_owner(std::string_view backend) const;
+  /// Undoes the route if the version that added it is given up, or drops its origin if the route is there to stay.
   void settle_addition(std::int64_t now_ms, const std::string& route, const Backend& backend, const Choice& choice);
   /// Returns true if the route's requests would go where they went before it was added, and no other route needs it.
   [[nodiscard]] bool can_take_back(const std::string& route, const Entry& entry) const;
@@ -296,6 +306,8 @@ class Router {
   std::set<TaskId> unsettled_;  // These tasks have a refused or undecided claim, or options that are not applied yet.
   // Records, for each backend, when a peer last reported it as the owner of a route.
   std::map<std::string, std::int64_t, std::less<>> new_owners_ms_;
+  // Records, for each backend, when one of its tasks last stopped.
+  std::map<std::string, std::int64_t, std::less<>> stops_ms_;
   std::map<std::string, Retraction> retractions_;  // The key is the route.
   std::uint64_t rule_changes_ = 0;                 // This counts the changes of rules_ and demands_.
   bool has_news_ = false;

@@ -1,6 +1,6 @@
 // Implements the part of Router that takes back the routes of a version that was given up. For example, v2 of the
 // service `app` also claims other.example.com/api. After a rollback, those requests must reach the service `other`
-// again.
+// again. If v2 has taken a route over from a backend without tasks, that backend gets it back.
 //
 // The route's entry names the version that has added it (Origin). Entries are saved and copied, so a proxy can decide
 // this after a restart, and also if another proxy has added the route.
@@ -16,7 +16,27 @@ Origin Router::origin_for(const std::string& route, const Task& task, bool is_ro
   // The first routes of a backend belong to the service, because there is no earlier version to return to.
   if (task.version.empty() || !is_routed) return {};
   const std::int64_t revision = std::max<std::int64_t>(static_cast<std::int64_t>(task.revision), 1);
-  return {task.version, task.role == Role::kStandIn ? 0 : revision, before != nullptr && !before->is_removed()};
+  const std::int64_t added_in = task.role == Role::kStandIn ? 0 : revision;
+  if (before == nullptr || before->is_removed()) return {task.version, added_in};
+  return {task.version, added_in, before->target, before->since_ms};
+}
+
+void Router::note_stop(std::int64_t now_ms, TaskId id) {
+  const Task* const stopped = admitted_task(id);
+  if (stopped == nullptr) return;
+  std::erase_if(stops_ms_, [now_ms](const auto& stop) { return now_ms - stop.second >= kRestartWaitMs; });
+  stops_ms_[stopped->backend] = now_ms;
+}
+
+bool Router::awaits_restart(std::int64_t now_ms, const Task& task, std::string_view owner) const {
+  const auto stop = stops_ms_.find(owner);
+  return !task.version.empty() && stop != stops_ms_.end() && now_ms - stop->second < kRestartWaitMs;
+}
+
+bool Router::is_former_owner(std::string_view backend) const {
+  const std::set<std::string>& routes = table_.routes_with_origin();
+  return std::any_of(routes.begin(), routes.end(),
+                     [&](const std::string& route) { return table_.find(route)->origin.former.backend == backend; });
 }
 
 bool Router::is_needed(std::string_view route, const Backend& backend) const {
@@ -37,7 +57,9 @@ void Router::settle_addition(std::int64_t now_ms, const std::string& route, cons
   };
   const bool was_chosen = entry.origin.revision != 0;
   if (choice.chosen.contains(version)) {
-    if (!was_chosen) set_origin({version, std::max<std::int64_t>(revision, 1), entry.origin.is_takeover});
+    Origin chosen = entry.origin;
+    chosen.revision = std::max<std::int64_t>(revision, 1);
+    if (!was_chosen) set_origin(chosen);
     return;
   }
   // The entry may have arrived before the rule that has chosen its version.
@@ -60,18 +82,25 @@ void Router::settle_addition(std::int64_t now_ms, const std::string& route, cons
   if (last.is_done && last.since_ms == entry.since_ms && last.revision == choice.revision) return;
   last = {entry.target.backend, entry.since_ms, choice.revision, can_take_back(route, entry)};
   if (!last.is_done) return;
-  write(now_ms, route, {});
+  if (entry.origin.is_takeover()) {
+    // With its earlier since_ms, the entry is no competing claim, so the other proxies do not defend theirs.
+    const std::int64_t changed = std::max(now_ms, entry.next_version());
+    last.is_done = table_.put(route, {entry.origin.former, entry.origin.former_since_ms, changed});
+  } else {
+    write(now_ms, route, {});
+  }
   must_review_all_ = true;  // The version's tasks may still run, and now have to wait for the route again.
 }
 
 bool Router::can_take_back(const std::string& route, const Entry& entry) const {
+  if (!heir_of(route, entry, entry.since_ms).empty()) return false;
+  if (entry.origin.is_takeover()) return true;
   const std::vector<Demands::Saved> kept = demands_.kept();
   const auto is_its = [&](const Demands::Saved& one) {
     return one.backend == entry.target.backend && one.version == entry.origin.version;
   };
   // The share may also have ended by itself, which must not take a protected route away.
   if (std::any_of(kept.begin(), kept.end(), is_its)) return false;
-  if (entry.origin.is_takeover || !heir_of(route, entry, entry.since_ms).empty()) return false;
   const std::string wider = route_below(route);
   if (wider.empty() || rules_.fixed.contains(wider)) return true;
   // A wider route that came later has never had these requests. It must neither get them for another service, nor serve

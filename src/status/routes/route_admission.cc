@@ -81,13 +81,14 @@ bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& pub
   const bool counts =
       is_allowed && record.announcement.exists() && !record.announcement.has_departed() && !is_restored(record);
   if (const auto* verdict = router_.verdict(id); counts && record.membership.has_failed() && verdict != nullptr) {
-    failed_.insert(id);
+    if (failed_.insert(id).second) router_.note_stop(unix_ms, id);
     return verdict->is_admitted;
   }
   failed_.erase(id);
   const route::Declaration none;
   const route::Declaration* const declaration = record.announcement->role.has_routes ? declared_.find(record) : &none;
   if (!counts || !record.is_present() || declaration == nullptr) {
+    router_.note_stop(unix_ms, id);
     forget(id);
     return declaration != nullptr || !record.is_present();
   }

@@ -187,11 +187,6 @@ TEST_CASE_FIXTURE(Site, "A rollback keeps and reports a route that it cannot rem
     switch_to("a.com o.com/api");
     add_other("o.com");
   }
-  SUBCASE("the route has belonged to another service") {
-    add_other("o.com/api");
-    router.remove_task(9);
-    switch_to("a.com o.com/api");
-  }
   SUBCASE("a later route inherits its protection") {
     switch_to("a.com o.com/api", "", "2.auth=a");
     add_other("o.com/api[x-canary:yes]");
@@ -201,6 +196,41 @@ TEST_CASE_FIXTURE(Site, "A rollback keeps and reports a route that it cannot rem
   CHECK(router.in_force().at("o.com/api").backend == "web");
   REQUIRE(router.strays("web").size() == 1);
   CHECK(router.strays("web")[0].is_rolled_back);
+}
+
+TEST_CASE_FIXTURE(Site, "A rollback after a restart gives a route back to its former backend, with its options") {
+  router.set_task(++now_ms, 9, {"other", {"o.com", Options(true, "auth=a timeout=1m")}, true});
+  const Routes before = router.in_force();
+  router.remove_task(9);
+  switch_to("a.com o.com");
+  REQUIRE(router.in_force().at("o.com").backend == "web");
+  restart();
+  claim(1, Role::kStandby, "a.com", "");
+  claim(2, Role::kChosen, "a.com o.com", "");
+  roll_back();
+  CHECK(router.in_force().at("o.com") == before.at("o.com"));
+  CHECK(router.strays({}).empty());
+}
+
+TEST_CASE_FIXTURE(Site, "Only a task under a rule waits for the route of a backend that has just stopped") {
+  add_other("o.com");
+  router.note_stop(now_ms, 9);
+  router.remove_task(9);
+  SUBCASE("with a rule") {
+    switch_to("a.com o.com");
+    CHECK(router.in_force().at("o.com").backend == "other");
+    now_ms += Router::kRestartWaitMs;
+    follow();
+  }
+  SUBCASE("without a rule") { router.set_task(now_ms, 1, {"web", {"o.com", {}}, true}); }
+  CHECK(router.in_force().at("o.com").backend == "web");
+}
+
+TEST_CASE("An origin that is too long for the former protection closes the route instead") {
+  const Options options(true, "auth=" + std::string(RouteTable::kLineMax, 'a'));
+  RouteTable table;
+  CHECK(table.put("a.com", {{"web"}, 1, 2, {"v=2", 3, {"other", options}, 1}}));
+  CHECK(table.find("a.com")->origin.former.options.text() == "strip require_repair=true");
 }
 
 TEST_CASE_FIXTURE(Site, "A route that has outlived its version stays when that tag is rolled back later") {
@@ -229,11 +259,11 @@ TEST_CASE_FIXTURE(Site, "A proxy takes back neither a route that is ahead of its
 }
 
 TEST_CASE("An origin is a word that earlier releases skip, and never makes an entry too long") {
-  const Entry entry{{"web", Options(true, "auth=a")}, 1, 2, {"v=2, b", 3, true}};
-  CHECK(to_text(entry) == "web 1 2 strip auth=a +v%3D2%2C%20b,3,t");
+  const Entry entry{{"web", Options(true, "auth=a")}, 1, 2, {"v=2, b", 3, {"o", Options(true, "auth=b")}, 4}};
+  CHECK(to_text(entry) == "web 1 2 strip auth=a +v%3D2%2C%20b,3,o,4,strip%20auth%3Db");
   CHECK(parse_entry(to_text(entry)) == entry);
   CHECK(entry.is_newer_than({entry.target, 1, 2}));
-  CHECK(parse_entry("web 1 2 +v,x, + +%zz,1,") == Entry{{"web"}, 1, 2});
+  CHECK(parse_entry("web 1 2 +v,x, + +%zz,1, +v,1,t +v,1,o,1,%zz") == Entry{{"web"}, 1, 2});
   RouteTable table;
   CHECK(table.put("a.com", {{"web"}, 1, 2, {std::string(RouteTable::kLineMax, 'v'), 3}}));
   CHECK(table.routes_with_origin().empty());

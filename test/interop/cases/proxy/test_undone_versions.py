@@ -9,7 +9,7 @@ from rig.cli import doctor
 from rig.cli.commands import end, run
 from rig.proxy.options import option_task
 from rig.proxy.proxy import Proxy
-from rig.proxy.versioned_site import APP, AUTH, WRONG_ALLOW, Site, Visitors
+from rig.proxy.versioned_site import ALICE, APP, AUTH, WRONG_ALLOW, Site, Visitors
 from rig.released import program_of, start
 
 OTHER = "other.test"
@@ -60,6 +60,58 @@ def test_a_rollback_takes_back_the_new_routes_after_restarts(scene):
 @test(seconds=240)
 def test_a_rollback_takes_back_the_new_routes_after_restarts_with_etcd(scene):
     roll_back_after_restarts(Site(scene, proxies=2, with_etcd=True))
+
+
+def give_back_after_a_restart(site):
+    other = option_task(site.scene, [] if site.more else site.proxies, "other", OTHER, options=[AUTH], more=site.more)
+    for proxy in site.proxies:
+        proxy.wait_serving(other)
+    old = site.start("v1")
+    site.share("version=v1 100%")
+    check(other.stop() == 0, "the task's exit code")
+    new = site.task("v2", routes=(APP, OTHER)).start()
+    wait_until(lambda: site.proxy.server_row(new), 20, "the new task")
+    site.share("version=v2 100%")
+    wait_until(lambda: all(proxy.client.who(OTHER) == "v2" for proxy in site.proxies), 60, "the takeover")
+    restart(site.proxy)
+    site.wait_state(new, "serving")
+    site.wait_state(old, "standby")
+    site.deploy("--rollback")
+    wait_until(lambda: all(proxy.client.who(OTHER) == 401 for proxy in site.proxies), 15, "the route to be given back")
+    visitors = Visitors(site, url=OTHER)
+    other.start()
+    for proxy in site.proxies:
+        wait_until(lambda one=proxy: one.client.get(OTHER, ALICE).worker == "other", 30, "the other service to serve")
+    visitors.finish(401)
+
+
+@test(seconds=240)
+def test_a_rollback_gives_a_route_back_to_its_former_backend(scene):
+    give_back_after_a_restart(Site(scene, proxies=2))
+
+
+@test(seconds=240)
+def test_a_rollback_gives_a_route_back_to_its_former_backend_with_etcd(scene):
+    give_back_after_a_restart(Site(scene, proxies=2, with_etcd=True))
+
+
+@test(seconds=120)
+def test_a_new_version_does_not_get_the_route_of_a_backend_that_restarts(scene):
+    site = Site(scene)
+    other = site.proxy.wait_serving(option_task(scene, site.proxies, "other", OTHER))
+    site.start("v1")
+    site.share("version=v1 100%")
+    new = site.task("v2", routes=(APP, OTHER)).start()
+    wait_until(lambda: site.proxy.server_row(new), 20, "the new task")
+    check(other.stop() == 0, "the task's exit code")
+    site.share("version=v2 100%")
+    wait_until(lambda: site.who() == "v2", 20, "the switch")
+    site.expect({OTHER: 503})
+    other.start()
+    wait_until(lambda: site.client.who(OTHER) == "other", 20, "the other service to serve")
+    check(other.stop() == 0, "the task's exit code")
+    site.deploy("version=v3", site.task("v3", routes=(APP, OTHER)))
+    wait_until(lambda: site.client.who(OTHER) == "v3", 10, "the route to move on purpose")
 
 
 @offer.for_releases_with_options
