@@ -553,13 +553,16 @@ DeployStep Deployment::stop_new() {
 }
 
 /// After a failure, removes the rule entry with which stage() gave the old version 100% of the requests. The entry
-/// stays if it is keeping requests away from a wrongly tagged task. The new version stays at 0%, because a service
-/// manager may restart its tasks. A failed first version leaves no rule behind.
+/// stays if it is keeping requests away from a wrongly tagged task, or makes them wait for the old version's restart.
+/// The new version stays at 0%, because a service manager may restart its tasks. A failed first version leaves no rule
+/// behind.
 DeployStep Deployment::unpin() {
   enter(Phase::kEnded);
   const bool is_needless = is_first_ && count_where(tasks_, is_serving_new_task) == 0;
   const bool is_pinned = (staged_.shares.size() == 2 || is_needless) && rule_.has_whole_of(staged_) && !is_overtaken();
-  if (!is_pinned || count_where(tasks_, [](const DeployTask& task) { return task.is_old() && !task.has_share; }) > 0) {
+  const bool is_awaited = way_back_.exists() && count_where(tasks_, is_healthy_old_task) == 0;
+  if (!is_pinned || is_awaited ||
+      count_where(tasks_, [](const DeployTask& task) { return task.is_old() && !task.has_share; }) > 0) {
     return {DeployStep::Kind::kEnd};
   }
   DeployStep step{.kind = DeployStep::Kind::kClearShare, .mark = rejection(), .is_first = is_first_};

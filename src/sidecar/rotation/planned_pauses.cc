@@ -20,12 +20,11 @@ bool has_stepped_aside(const Candidate& server) {
 
 share::VersionId version_of(const share::Share& named) { return share::version_id(named.tag, named.value); }
 
-bool is_chosen_version(const share::Rule& rule, share::VersionId version) {
-  share::Side side = share::kOthers;
+share::Side side_of_version(const share::Rule& rule, share::VersionId version) {
   for (const share::Share& each : rule.shares) {
-    if (version_of(each) == version) side = rule.position_of(each);
+    if (version_of(each) == version) return rule.position_of(each);
   }
-  return rule.wanted(side) > 0;
+  return share::kOthers;
 }
 
 /// Returns the main version while a canary has a share, and otherwise the version that served last, or 0.
@@ -128,8 +127,11 @@ PauseSigns PlannedPauses::read_signs(Instant now, const BackendRule& rule, share
 bool PlannedPauses::awaits_fallback(Instant now, const BackendRule& rule, const Tiers& tiers, Duration hold,
                                     std::span<const std::uint32_t> rows, std::span<const Candidate> servers) {
   Fallback& fallback = fallbacks_[table_[rows[0]].backend_number];
-  // A rollback makes the fallback the chosen version, and its pause goes on.
-  const bool goes_on = fallback.is_paused && is_chosen_version(rule.rule, fallback.version);
+  // A rollback makes the fallback the chosen version, and its pause goes on. If the rule does not name that version, it
+  // may have been stopped for good, so it is awaited only if it is starting already.
+  const share::Side side = side_of_version(rule.rule, fallback.version);
+  const bool goes_on =
+      fallback.is_paused && rule.rule.wanted(side) > 0 && (side != share::kOthers || fallback.has_started);
   const share::VersionId version = goes_on ? fallback.version : fallback_version(rule);
   if (version != fallback.version || hold == Duration{}) fallback = {.pause = {}, .version = version};
   if (version == 0 || hold == Duration{}) return false;
@@ -157,6 +159,7 @@ bool PlannedPauses::awaits_fallback(Instant now, const BackendRule& rule, const 
   const bool needs_signs = fallback.pause.needs_signs(found);
   const PauseSigns signs = needs_signs ? read_signs(now, rule, version, rows, servers) : PauseSigns{};
   fallback.is_paused = fallback.pause.update(now, found, signs, hold);
+  fallback.has_started = fallback.is_paused && (fallback.has_started || signs.starting_since != kNever);
   fallback.is_followed = found.chosen_can_serve || fallback.is_paused;
   if (fallback.is_paused) schedule_.plan_all_at(now + kPauseLookGap);
   return fallback.is_paused && !has_chosen;

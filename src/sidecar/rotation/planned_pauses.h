@@ -45,6 +45,7 @@ class PlannedPauses {
     share::VersionId version = 0;
     bool is_followed = false;  // True while the version can serve, or is in a planned pause.
     bool is_paused = false;
+    bool has_started = false;  // True if a task of the version has been seen starting in this pause.
   };
 
   [[nodiscard]] const TaskRecord* live_task_of(std::uint32_t row) const;

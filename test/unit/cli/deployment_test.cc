@@ -364,7 +364,7 @@ TEST_CASE_FIXTURE(Site, "a restart of the only old task neither ends the probati
     if (elapsed == 8s) task("new").failure = kExit3;
   };
   CHECK(deploy() == "failed");
-  CHECK(to_text(rule) == "v=2 0% move-clients");
+  CHECK(to_text(rule) == "v=1 100% v=2 0% move-clients");  // Requests wait only for a version that has a share.
   CHECK(task("new").is_alive);
 }
 
