@@ -45,12 +45,19 @@ class Answer(http.server.BaseHTTPRequestHandler):
         pass
 
 
+def serve(server):
+    """Blocks in accept(), so that two workers on one socket take turns. With select(), one could win every race."""
+    server.socket.setblocking(True)
+    while True:
+        server.process_request(*server.get_request())
+
+
 def main():
     is_passed = "LISTEN_FDS" in os.environ
     server = http.server.ThreadingHTTPServer(("127.0.0.1", int(os.environ.get("PORT", 0))), Answer, not is_passed)
     if is_passed:
         server.socket = socket.socket(fileno=3)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    threading.Thread(target=serve, args=(server,), daemon=True).start()
     while not is_due("crash_after"):
         time.sleep(0.05)
     print("out of luck", flush=True)
