@@ -21,8 +21,6 @@ std::uint8_t rollback_in_text(const share::Rule& rule) {
   return rule.moves_clients && rule.shares[last].amount == 0 ? share::side_bit(last) : std::uint8_t{0};
 }
 
-share::VersionId id_of_share(const share::Share& named) { return share::version_id(named.tag, named.value); }
-
 /// Returns the version that served most recently before the rule's previous 100% share, and is on standby under `next`.
 share::VersionId earlier_version(const share::RuleMemory& last, const share::Rule& next) {
   const auto is_previous = [&last](const share::Share& each) { return id_of_share(each) == last.previous; };
@@ -33,15 +31,20 @@ share::VersionId earlier_version(const share::RuleMemory& last, const share::Rul
 void carry_stand_ins(const share::RuleMemory& last, const share::Rule& next, share::RuleMemory& into) {
   into.stood_in.clear();
   for (const share::VersionId version : last.stood_in) {
-    share::Side side = share::kOthers;
-    for (const share::Share& each : next.shares) {
-      if (id_of_share(each) == version) side = next.position_of(each);
-    }
-    if (next.wanted(side) == 0) into.add_stand_in(version);
+    if (next.wanted(side_of_version(next, version)) == 0) into.add_stand_in(version);
   }
 }
 
 }  // namespace
+
+share::VersionId id_of_share(const share::Share& named) { return share::version_id(named.tag, named.value); }
+
+share::Side side_of_version(const share::Rule& rule, share::VersionId version) {
+  for (const share::Share& each : rule.shares) {
+    if (id_of_share(each) == version) return rule.position_of(each);
+  }
+  return share::kOthers;
+}
 
 RuleCensus RuleCensus::of_found_rule(const share::Rule& rule, bool is_from_settings) {
   RuleCensus census;

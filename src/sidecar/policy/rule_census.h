@@ -15,6 +15,10 @@
 
 namespace shoal::sidecar {
 
+[[nodiscard]] share::VersionId id_of_share(const share::Share& named);
+/// Returns the position of the rule's share for this version, or share::kOthers if the rule does not name it.
+[[nodiscard]] share::Side side_of_version(const share::Rule& rule, share::VersionId version);
+
 class Registry;
 struct TaskRecord;
 

@@ -1,5 +1,6 @@
 #include "sidecar/rotation/planned_pauses.h"
 
+#include "sidecar/policy/rule_census.h"
 #include "sidecar/rotation/share_progress.h"
 #include "sidecar/table/former_servers.h"
 
@@ -18,20 +19,11 @@ bool has_stepped_aside(const Candidate& server) {
   return server.suspicion == Suspicion::kUnready || server.cause == Cause::kKeyGone;
 }
 
-share::VersionId version_of(const share::Share& named) { return share::version_id(named.tag, named.value); }
-
-share::Side side_of_version(const share::Rule& rule, share::VersionId version) {
-  for (const share::Share& each : rule.shares) {
-    if (version_of(each) == version) return rule.position_of(each);
-  }
-  return share::kOthers;
-}
-
 /// Returns the main version while a canary has a share, and otherwise the version that served last, or 0.
 share::VersionId fallback_version(const BackendRule& rule) {
   const share::Share* const whole = rule.rule.whole();
   const bool has_canary = whole != nullptr && rule.rule.wanted(rule.rule.position_of(*whole)) < share::kWhole;
-  return has_canary ? version_of(*whole) : rule.census.memory().previous;
+  return has_canary ? id_of_share(*whole) : rule.census.memory().previous;
 }
 
 }  // namespace

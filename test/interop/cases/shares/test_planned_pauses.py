@@ -291,21 +291,30 @@ def test_requests_wait_for_the_previous_version_if_the_new_one_fails_during_its_
         app.choose("v2")
 
 
+def restart_until_released(app, previous):
+    """Restarts the task of v1. Its worker starts only in check_requests_wait_for_v1()."""
+    app.before_start("v1", f"while [ ! -e {app.scene.path('go')} ]; do sleep 0.2; done")
+    previous.stop()
+    previous.start()
+
+
+def check_requests_wait_for_v1(app):
+    time.sleep(0.5)
+    with app.clients("v1"):
+        time.sleep(2)
+        pathlib.Path(app.scene.path("go")).touch()
+        app.wait_served_by("v1")
+
+
 @test(seconds=90)
 def test_requests_wait_for_the_previous_version_after_a_rollback_whose_rule_does_not_name_it(scene):
     app = App(scene)
     previous = app.first("v1")
     app.switch_to("v2")
-    app.before_start("v1", f"while [ ! -e {scene.path('go')} ]; do sleep 0.2; done")
-    previous.stop()
-    previous.start()
+    restart_until_released(app, previous)
     time.sleep(2)
     run(app.proxy, f"share {POOL} version=v2 0% --timeout 5s")
-    time.sleep(0.5)
-    with app.clients("v1"):
-        time.sleep(2)
-        pathlib.Path(scene.path("go")).touch()
-        app.wait_served_by("v1")
+    check_requests_wait_for_v1(app)
 
 
 @test(seconds=90)
@@ -313,15 +322,9 @@ def test_timeouts_of_the_rolled_back_versions_last_requests_do_not_end_the_wait(
     app = App(scene)
     previous = app.first("v1")
     app.switch_to("v2", mode="delay=5", more={"task": {"route_option": ["sticky=true", "timeout=1s"]}})
-    app.before_start("v1", f"while [ ! -e {scene.path('go')} ]; do sleep 0.2; done")
-    previous.stop()
-    previous.start()
+    restart_until_released(app, previous)
     doomed = Visitors(app.post, 10, ["/"])
     time.sleep(2)
     run(app.proxy, f"share {POOL} version=v1 100% version=v2 0% --timeout 5s")
-    time.sleep(0.5)
-    with app.clients("v1"):
-        time.sleep(2)
-        pathlib.Path(scene.path("go")).touch()
-        app.wait_served_by("v1")
+    check_requests_wait_for_v1(app)
     check(any(visit.status == 504 for visit in doomed.finish()), "no request has timed out")
