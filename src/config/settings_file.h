@@ -13,7 +13,7 @@ namespace shoal::config {
 
 class SettingsFile {
  public:
-  /// OfWorker holds the settings that a reload can change, and with which a task starts its worker.
+  /// OfWorker holds worker.dir and worker.env, which are the worker's only settings that a reload can change.
   struct OfWorker {
     std::string dir;
     std::vector<std::string> env;

@@ -411,7 +411,7 @@ std::string Router::remove_route(std::int64_t now_ms, std::string_view route) {
   std::string reason = objection_to_removal(route).reason;
   if (!reason.empty()) return reason;
   write(now_ms, route, {});
-  must_review_all_ = true;  // A rolled-back task may have held the route.
+  must_review_all_ = true;  // A rolled-back task that claims the route must be judged again.
   retire_all_demands();
   return {};
 }

@@ -204,7 +204,7 @@ class Router {
     std::optional<Task> counted{};
     std::string signature{};  // This is the protection_signature() of `claims`.
   };
-  /// A Retraction records what this proxy has done about a route whose version was given up.
+  /// A Retraction records whether this proxy has removed a route that a rolled-back version had added.
   struct Retraction {
     std::string backend;
     std::int64_t since_ms = 0;   // This is Entry::since_ms. It tells the route from a later one with the same name.
@@ -292,7 +292,8 @@ class Router {
   [[nodiscard]] bool is_former_owner(std::string_view backend) const;
   /// Undoes the route if the version that added it is given up, or drops its origin if the route is there to stay.
   void settle_addition(std::int64_t now_ms, const std::string& route, const Backend& backend, const Choice& choice);
-  /// Returns true if the route's requests would go where they went before it was added, and no other route needs it.
+  /// Returns true if a rolled-back version's route can be removed safely: its requests then go to the backend that had
+  /// them before, and no other route inherits its protection.
   [[nodiscard]] bool can_take_back(const std::string& route, const Entry& entry) const;
 
   Rules rules_;

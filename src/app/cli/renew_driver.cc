@@ -38,7 +38,7 @@ constexpr Duration kLostRotationWait = 1min;
 constexpr Duration kAbsentRotationWait = 5s;
 // A replaced worker usually finishes its requests, and so frees its slot, within this time.
 constexpr Duration kSpareSlotWait = 2min;
-// The command looks for this long which tasks get requests. A shorter look would miss more of them on a quiet site.
+// The command counts requests for this long to find the busy tasks. A shorter time would miss some on a quiet site.
 constexpr Duration kBusyTasksLook = 1s;
 // The timeout for journalctl is short, because its output only adds detail to an error message.
 constexpr Duration kJournalWait = 3s;

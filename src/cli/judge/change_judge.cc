@@ -15,6 +15,7 @@ constexpr double kLatestOldRequests = 20;
 // is still noticed soon. A much smaller number would take a moment's trouble on a busy site for a broken version.
 constexpr double kLatestNewRequests = 1000;
 
+// 4xx responses count against a new version only if the old version has served this many requests successfully.
 constexpr double kServedOldRequestsLeast = 10;
 
 // Fewer unanswered requests than this do not prolong a probation.

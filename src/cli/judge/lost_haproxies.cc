@@ -5,6 +5,7 @@
 namespace shoal::cli {
 namespace {
 
+// A reload hides a HAProxy from its sidecar for a moment. Only a longer absence interrupts a probation.
 constexpr Duration kReloadGapMost = 1500ms;
 
 std::uint32_t haproxies_shown_by(const admin::SidecarServers& list) {

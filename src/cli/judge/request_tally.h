@@ -24,7 +24,7 @@ struct RequestTally {
   /// A few stray errors never suffice. If the new version got only a `part` of the requests, only that part counts.
   [[nodiscard]] bool fails_most(double old_failure_rate, double part = 1) const;
   [[nodiscard]] double refusal_rate() const { return requests > 0 ? refusals / requests : 0; }
-  /// Works like fails_most() for 4xx responses. Clients cause those too, so it needs nearly all requests, and more.
+  /// Works like fails_most() for 4xx responses. Clients cause those too, so this demands more evidence.
   [[nodiscard]] bool refuses_nearly_all(double old_refusal_rate, double part) const;
 };
 

@@ -119,8 +119,8 @@ PauseSigns PlannedPauses::read_signs(Instant now, const BackendRule& rule, share
 bool PlannedPauses::awaits_fallback(Instant now, const BackendRule& rule, const Tiers& tiers, Duration hold,
                                     std::span<const std::uint32_t> rows, std::span<const Candidate> servers) {
   Fallback& fallback = fallbacks_[table_[rows[0]].backend_number];
-  // A rollback makes the fallback the chosen version, and its pause goes on. If the rule does not name that version, it
-  // may have been stopped for good, so it is awaited only if it is starting already.
+  // If the previous version is restarting when a rollback returns to it, requests keep waiting for it. A version that
+  // the rule does not name may have been stopped for good, so requests wait for it only if a task is starting.
   const share::Side side = side_of_version(rule.rule, fallback.version);
   const bool goes_on =
       fallback.is_paused && rule.rule.wanted(side) > 0 && (side != share::kOthers || fallback.has_started);

@@ -314,7 +314,7 @@ class ShareReport {
   }
 
   [[nodiscard]] const char* cause_of_excess(const admin::ShareSide& side) const {
-    // A weight of 0 is exact under every algorithm, so a side with 0% gets requests only because shoal wants it to.
+    // Rounding never gives requests to a version with 0%. Such a version serves only if shoal has made it stand in.
     if (side.wanted == 0) return "too few tasks of the chosen version can serve; mend it, or roll it back";
     if (has_slots_ && !haproxy::is_one_of(out_.algorithm, "roundrobin random"))
       return "HAProxy cannot change weights in this backend; use `balance roundrobin` or `hash-type consistent`";
