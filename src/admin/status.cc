@@ -68,6 +68,15 @@ void visit(V& v, ServiceRow& x) {
 }
 
 template <typename V>
+void visit(V& v, Guess& x) {
+  v("kind", x.kind);
+  v("seen", x.seen);
+  v("cost", x.cost);
+  v("fix", x.fix);
+  v("ambiguous", x.ambiguous);
+}
+
+template <typename V>
 void visit(V& v, TaskStatus& x) {
   v("state", x.state);
   v("workers", x.workers);
@@ -84,6 +93,7 @@ void visit(V& v, TaskStatus& x) {
   v("services", x.services);
   v("sidecars", x.sidecars);
   v("sidecars_left_out", x.sidecars_left_out);
+  v("guesses", x.guesses);
   v("by_hand", x.by_hand);
   v("etcd", x.etcd);
   v("failed_renewal", x.failed_renewal);

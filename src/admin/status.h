@@ -74,6 +74,15 @@ struct ServiceRow {
   std::optional<EtcdKey> etcd;  // Where it is used.
 };
 
+/// A Guess is something that a task has concluded about its worker's port, because no setting says it.
+struct Guess {
+  std::string kind;  // This is own_port, offered_port or second_start.
+  std::string seen;
+  std::string cost;  // This is empty if the guess costs nothing.
+  std::string fix;
+  bool ambiguous = false;  // True if another port of the worker could be the right one as well.
+};
+
 /// This is the consequence of TaskStatus::failed_renewal.
 inline constexpr const char* kRestartRunsRejected =
     "a restart would run the rejected program, unless you have replaced it";
@@ -97,6 +106,7 @@ struct TaskStatus {
   std::uint32_t sidecars_left_out = 0;
   bool by_hand = false;         // An operator has taken it out: by `wish`, or on the sockets of its HAProxies.
   std::optional<EtcdKey> etcd;  // Where it is used.
+  std::vector<Guess> guesses{};
   // This says why the last renewal failed. It is absent if none has failed, or a later one has succeeded.
   std::optional<std::string> failed_renewal{};
 };

@@ -25,6 +25,7 @@ status_sources = files(
   'sidecar/sidecar_log.cc',
   'sidecar/sidecar_metrics.cc',
   'sidecar/sidecar_summary.cc',
+  'task/port_guesses.cc',
   'task/sidecar_answers.cc',
   'task/task_condition.cc',
   'task/task_findings.cc',

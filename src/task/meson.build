@@ -9,6 +9,7 @@ task_sources = files(
   'load_feedback.cc',
   'long_requests.cc',
   'port_choice.cc',
+  'port_review.cc',
   'probation_clock.cc',
   'readiness.cc',
   'renewal.cc',

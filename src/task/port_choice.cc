@@ -38,10 +38,6 @@ bool is_debuggers_default(std::uint16_t port) {
   return (port >= 9229 && port <= 9239) || port == 9222 || port == 4369 || port == 1099;
 }
 
-bool is_candidate(const OpenPort& port) {
-  return port.hint != PortHint::kNoService && (!port.is_ephemeral || port.hint != PortHint::kNone);
-}
-
 }  // namespace
 
 PortHint hint_about(std::uint16_t port, std::string_view words) {
@@ -78,6 +74,22 @@ void SidePorts::add(const PortScan& look, std::uint16_t serving) {
 
 bool SidePorts::contains(std::uint16_t port) const {
   return std::find(ports_.begin(), ports_.end(), port) != ports_.end();
+}
+
+void SidePorts::reject(std::uint16_t port) {
+  if (is_rejected(port)) return;
+  if (rejected_.size() == kPortsMax) rejected_.erase(rejected_.begin());
+  rejected_.push_back(port);
+}
+
+bool SidePorts::is_rejected(std::uint16_t port) const {
+  return std::find(rejected_.begin(), rejected_.end(), port) != rejected_.end();
+}
+
+bool is_candidate(const OpenPort& port, const SidePorts& side_ports) {
+  if (port.hint == PortHint::kInPort) return true;
+  return port.hint != PortHint::kNoService && (!port.is_ephemeral || port.hint != PortHint::kNone) &&
+         !side_ports.is_rejected(port.at.port);
 }
 
 PortVerdict PortChoice::on_look(Instant now, const PortScan& look) {
@@ -117,7 +129,7 @@ PortVerdict PortChoice::judge_own(Instant now, const PortScan& look) const {
   for (const OpenPort& one : look.ports) {
     const bool has_served = options_.previous == PortSource::kOwn && one.at.port == options_.previous_port;
     if (has_served && one.is_reachable) return {Kind::kOwn, one};
-    if (!is_candidate(one) || port.hint == PortHint::kInPort) continue;
+    if (!is_candidate(one, options_.side_ports) || port.hint == PortHint::kInPort) continue;
     port = one;
     candidates = one.hint == PortHint::kInPort ? 1 : candidates + 1;
   }

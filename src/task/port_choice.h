@@ -50,22 +50,30 @@ struct OpenPort {
 struct PortScan {
   std::vector<OpenPort> ports{};
   Duration processor_time{};  // This is the total CPU time of the worker's processes so far.
-  // True if the worker has changed the passed socket's options, a sign that it will use it.
+  // True if the worker has changed the passed socket's options and still holds it, a sign that it will use it.
   bool has_touched_socket = false;
 };
 
 /// SidePorts remembers the ports that a task's workers have had open beside the port on which they served. If a later
-/// worker opens only such a port, its main port is probably yet to come.
+/// worker opens only such a port, its main port is probably yet to come. A port that was clearly worse than another is
+/// "rejected", and is never chosen again.
 class SidePorts {
  public:
   /// Records the ports of a worker that is ready on the port `serving`.
   void add(const PortScan& look, std::uint16_t serving);
   [[nodiscard]] bool contains(std::uint16_t port) const;
+  void reject(std::uint16_t port);
+  [[nodiscard]] bool is_rejected(std::uint16_t port) const;
 
  private:
   static constexpr std::size_t kPortsMax = 32;
-  std::vector<std::uint16_t> ports_;  // The oldest port comes first.
+  // The oldest port comes first in both lists.
+  std::vector<std::uint16_t> ports_;
+  std::vector<std::uint16_t> rejected_;
 };
+
+/// Returns true if the port may be the one for requests.
+[[nodiscard]] bool is_candidate(const OpenPort& port, const SidePorts& side_ports);
 
 struct PortVerdict {
   enum class Kind : std::uint8_t {

@@ -266,6 +266,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void on_signal(int signal, int sender) {
     // A terminal's new size. It concerns whoever draws there, and to some servers it means to stop.
     if (signal == SIGWINCH && sender == reactor::Signals::kKernel) return;
+    if (signal == SIGTERM && !supervisor_.is_stopping() && workers_->takes_sigterm_from(sender)) return;
     const std::vector<int>& drain_on = config_.task.drain_on;
     if (std::find(drain_on.begin(), drain_on.end(), signal) != drain_on.end()) signal = SIGTERM;
     switch (signal) {

@@ -3,12 +3,13 @@
 //   1. the "passed" socket, which the worker inherits from shoal, once the worker accepts a connection on it;
 //   2. the "offered" port, which shoal puts in the environment variable PORT;
 //   3. a port that the worker chose itself.
-// The first two are watched until worker.ready_timeout expires, even if the worker already serves on another port. So
-// is the port that the previous worker chose itself.
+// The first two are watched for the worker's whole life, even if it already serves on another port. The port that the
+// previous worker chose itself is watched until worker.ready_timeout expires. PortWatch judges all other late ports.
 #pragma once
 
 #include <optional>
 
+#include "app/worker/port_scan.h"
 #include "app/worker/service_ports.h"
 #include "app/worker/worker_inspection.h"
 #include "app/worker/worker_probe.h"
@@ -35,7 +36,7 @@ class PortFinder {
   /// Starts the search. Does nothing if `ports` has no offered port, as when the settings fix the port. `previous`
   /// holds the ports of the last worker that served.
   void start(const WorkerFamily& family, const GenerationPorts& ports, const GenerationPorts& previous,
-             const IpAddress& advertised);
+             const IpAddress& advertised, const task::SidePorts& side_ports);
   /// Call this when the worker is ready on the socket last given to on_port_found(), or on the passed socket if there
   /// has been no such call.
   void on_ready();
@@ -43,16 +44,13 @@ class PortFinder {
 
  private:
   struct Search {
-    WorkerFamily family;
-    ServiceSocket passed;
+    ScannedWorker worker;
+    ServiceSocket passed;  // This is only a reserved port if the worker inherits no socket.
     ServiceSocket offered;
     task::PortChoice choice;
-    IpAddress wanted;  // HAProxy connects to this address.
     Instant started;
-    std::uint16_t previous_port = 0;
-    bool was_own_port = false;  // This is true if the previous worker chose `previous_port` itself.
+    bool was_own_port = false;  // This is true if the previous worker chose `worker.previous_port` itself.
     std::uint16_t probed_port = 0;
-    Instant side_ports_due{};  // The ports of a ready worker are next surveyed at this time.
     bool is_ready = false;
     bool has_knocked = false;  // This is true once `knock_` has opened a test connection to the passed socket.
     task::PortVerdict::Kind told = task::PortVerdict::Kind::kNothing;
@@ -79,7 +77,6 @@ class PortFinder {
   WorkerProbe metrics_;
   reactor::Timer timer_;
   std::optional<Search> search_;
-  task::SidePorts side_ports_;
 };
 
 }  // namespace shoal::app

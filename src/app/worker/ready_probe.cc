@@ -77,6 +77,7 @@ const std::string& ReadyProbe::new_notify_socket() {
 
 void ReadyProbe::worker_started(const WatchedWorker& worker, const IpAddress& advertised) {
   worker_ = worker;
+  given_port_ = worker.port.port;
   explain({});
   notify_.worker_started(worker_.family);
   aim(advertised);
@@ -214,7 +215,7 @@ void ReadyProbe::say_late(const task::NotReadyYet& late) {
                                  .is_passed = worker_.listener_fd >= 0,
                                  .accepts = probe_.accepted() == reactor::Accepted::kTaken,
                                  .is_queued = probe_.is_queued(),
-                                 .is_optional = worker_.has_offer && worker_.listener_fd >= 0};
+                                 .is_optional = worker_.has_offer && worker_.port.port == given_port_};
   };
   if (ready_.is_elsewhere() && !late.claims) {
     trouble_ = status::say_check_fails(log_, service, check_failure_.empty() ? "no answer yet" : check_failure(),

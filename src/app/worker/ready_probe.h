@@ -87,6 +87,7 @@ class ReadyProbe final {
   WorkerNotify notify_;
   std::string mark_;
   WatchedWorker worker_;
+  std::uint16_t given_port_ = 0;  // The worker was probed at this port before any move_to().
   status::WorkerTrouble trouble_;
   bool is_explained_ = false;
 };

@@ -73,7 +73,7 @@ Result<void> ServicePorts::prepare(std::uint32_t generation, bool overlaps, bool
       std::all_of(before.given.begin(), before.given.end(), [](const ServiceSocket& one) { return one.is_passed(); });
   // A worker that fails with inherited sockets is retried with ports that it binds itself. If that retry failed too,
   // the inherited sockets were not the cause, so go back to passing them.
-  if (!before.was_ready && config_.worker.gets_socket() && !all_are_passed) {
+  if (!before.was_ready && may_pass_again_ && config_.worker.gets_socket() && !all_are_passed) {
     if (auto passed = reopen_all(before, config_.worker.socket); !passed.ok()) return passed;
   }
   GenerationPorts next{generation, before.given, before.offered, {}};
@@ -85,7 +85,9 @@ Result<void> ServicePorts::prepare(std::uint32_t generation, bool overlaps, bool
     if (!is_new) continue;
     if (auto bound = bind_anew(i, next.given[i]); !bound.ok()) return bound;
   }
-  if (next.offered && overlaps) {
+  if (next.offered && !next.given[0].is_passed()) {
+    next.offered = next.given[0];
+  } else if (next.offered && overlaps) {
     if (auto bound = bind_anew(0, *next.offered); !bound.ok()) return bound;
   }
   for (ServiceSocket& socket : next.given) socket.before_worker();
@@ -104,12 +106,12 @@ Result<void> ServicePorts::reopen_all(GenerationPorts& ports, config::WorkerSock
   return result;
 }
 
-Result<void> ServicePorts::reserve_instead(std::uint32_t generation, config::WorkerSocket how) {
+Result<void> ServicePorts::reserve_instead(std::uint32_t generation, config::WorkerSocket how, bool may_choose) {
   Result<void> reserved = reopen_all(all_[index_of(serving_)], how);
   for (ServiceSocket& socket : sockets_) socket.before_worker();
   GenerationPorts& ports = all_[index_of(generation)];
   ports.given = ports.used = sockets_;
-  ports.offered.reset();
+  ports.offered = may_choose && ports.offered ? std::optional(sockets_[0]) : std::nullopt;
   return reserved;
 }
 

@@ -20,8 +20,9 @@ namespace shoal::app {
 
 struct GenerationPorts {
   std::uint32_t generation = 0;
-  std::vector<ServiceSocket> given;      // The worker is started with these sockets, one per service.
-  std::optional<ServiceSocket> offered;  // This port is offered in $PORT, for a worker that ignores the passed socket.
+  std::vector<ServiceSocket> given;  // The worker is started with these sockets, one per service.
+  // This port is offered in $PORT, to a worker that may also choose another. It is given[0] if no socket is passed.
+  std::optional<ServiceSocket> offered;
   // The worker actually accepts connections on these sockets. They equal `given`, except that used[0] may be the
   // offered port or a port of the worker's own choice.
   std::vector<ServiceSocket> used;
@@ -60,8 +61,11 @@ class ServicePorts {
   /// settings allow a new port.
   [[nodiscard]] Result<void> prepare(std::uint32_t generation, bool overlaps, bool own_port);
   /// Closes the passed sockets and reserves their ports, so that the worker can bind them itself.
+  /// If `may_choose` is true, the worker may still open a port of its own choice instead.
   /// REQUIRES: no worker has the sockets open.
-  [[nodiscard]] Result<void> reserve_instead(std::uint32_t generation, config::WorkerSocket how);
+  [[nodiscard]] Result<void> reserve_instead(std::uint32_t generation, config::WorkerSocket how, bool may_choose);
+  /// Keeps passing no sockets after reserve_instead(), even if the worker then fails.
+  void never_pass_again() { may_pass_again_ = false; }
   void withdraw_offer(std::uint32_t generation) { all_[index_of(generation)].offered.reset(); }
   /// Records that the generation is ready. `first` is the socket on which it accepts connections for service 0.
   void on_ready(std::uint32_t generation, const ServiceSocket& first);
@@ -87,6 +91,7 @@ class ServicePorts {
   std::vector<GenerationPorts> all_;
   std::vector<ServiceSocket> sockets_;
   std::uint32_t serving_ = 0;
+  bool may_pass_again_ = true;
 };
 
 }  // namespace shoal::app

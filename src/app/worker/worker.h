@@ -104,6 +104,9 @@ class Worker {
   /// Selects the generation to monitor for suspension, such as by SIGSTOP. Pass the generation that is serving or is
   /// about to serve.
   virtual void follow(std::uint32_t /*generation*/) {}
+  /// Call this for each SIGTERM that the task gets. Returns true if the signal is no request to stop, because a
+  /// starting worker has sent it in the belief that its parent is its predecessor.
+  [[nodiscard]] virtual bool takes_sigterm_from(pid_t /*sender*/) { return false; }
   virtual void suspect_stop() {}
   /// Sends SIGCONT to the generation given to follow(). Call this before a drain, so that a suspended worker can finish
   /// its requests.

@@ -92,6 +92,13 @@ bool has_code_for_passed_socket(pid_t pid) {
   return file_mentions(folder + "/exe", kProgramBytesMax, {"SHOAL_LISTENER_FD"});
 }
 
+bool looks_like_server(const std::vector<pid_t>& processes, int passed_fd) {
+  if (!reactor::WorkerSockets(processes).listeners(reactor::inode_of(passed_fd)).empty()) return true;
+  constexpr std::size_t kSearchedMax = 4;
+  const auto searched = std::span(processes).first(std::min(processes.size(), kSearchedMax));
+  return std::any_of(searched.begin(), searched.end(), &has_code_for_passed_socket);
+}
+
 bool has_code_without_reuseaddr(std::span<const std::string> command, const std::string& directory) {
   const auto mentions = [&](std::initializer_list<std::string_view> signs) {
     for (const std::string& word : command.first(std::min(command.size(), kArgumentsMax))) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "app/worker/worker_notify.h"
 #include "base/endpoint.h"
@@ -30,6 +31,9 @@ struct WatchedWorker {
 /// Returns true if the process's executable, or a script in its arguments, contains strings such as LISTEN_FDS that
 /// suggest support for an inherited socket. This may read megabytes.
 [[nodiscard]] bool has_code_for_passed_socket(pid_t pid);
+
+/// Returns true if one of the processes listens on another socket than `passed_fd`, or has code for a passed socket.
+[[nodiscard]] bool looks_like_server(const std::vector<pid_t>& processes, int passed_fd);
 
 /// Returns true if the command appears to run a Python script that binds its assigned port without SO_REUSEADDR. Such a
 /// bind fails while shoal keeps the port bound to reserve it. Python's `socketserver` omits the option by default,

@@ -10,6 +10,7 @@
 #include "config/placeholders.h"
 #include "config/worker_socket.h"
 #include "reactor/process/process_info.h"
+#include "reactor/process/worker_sockets.h"
 
 namespace shoal::app {
 namespace {
@@ -20,7 +21,17 @@ constexpr Duration kLookAtGroups = 100ms;
 constexpr Duration kEndAllMost = 500ms;
 // Some servers that go into the background wait until they serve before the process that was started ends.
 constexpr Duration kLaunchedAfter = 5s;
+// A server that takes over from its parent signals it before it accepts connections, or a moment later. A SIGTERM that
+// a worker sends after that is meant to stop the task.
+constexpr Duration kSignalsParentWithin = 1s;
+constexpr Duration kLookAtPassedSocket = 1s;
 constexpr int kExitCannotRun = 126;
+
+bool knows_its_port(const config::Config& config) {
+  const auto is_chosen = [](const config::Service& service) { return service.listen.port != 0; };
+  return config::tells_port_to_bind(config.worker) ||
+         std::any_of(config.task.services.begin(), config.task.services.end(), is_chosen);
+}
 
 bool group_is_empty(pid_t group) {
   const auto there = reactor::signal_group(group, 0);
@@ -39,9 +50,14 @@ WorkerProcesses::WorkerProcesses(reactor::Loop& loop, const config::Config& conf
           loop, [this](pid_t pid, const reactor::ExitStatus& status) { on_leader_or_orphan_exit(pid, status); },
           [this](pid_t pid, int signal) { on_child_stopped(pid, signal); }),
       finder_(loop, config, log_, *this),
+      port_watch_(loop, config, log_,
+                  [this](std::uint32_t generation, const ServiceSocket& socket) {
+                    return move_to_better_port(generation, socket);
+                  }),
       stop_watch_(loop, log_, config.task.services.size(), [this] { handler_.on_stopped_or_continued(); }),
       output_(loop, config.worker.log, log, kGenerationsMax),
-      group_timer_(loop, [this] { look_for_gone(); }) {
+      group_timer_(loop, [this] { look_for_gone(); }),
+      socket_timer_(loop, [this] { look_for_dropped_socket(); }) {
   for (std::size_t i = 0; i < config.task.services.size(); ++i) {
     probes_.push_back(std::make_unique<ReadyProbe>(
         loop, config, log_, rng.fork(), i, new_checks_, [this, i](task::ReadyBy by) { on_accepts(i, by); },
@@ -176,7 +192,8 @@ void WorkerProcesses::watch(std::uint32_t generation) {
   WorkerFamily family{new_checks_.serving, probes_.front()->mark()};
   // While the old worker accepts on the same socket, the finder could not tell whether the new one takes it too.
   const bool searches = ports.offered && !(is_shared(0, probed_[0]) && ports_->serving().was_ready);
-  if (searches) finder_.start(family, ports, ports_->serving(), new_checks_.advertised);
+  if (searches) finder_.start(family, ports, ports_->serving(), new_checks_.advertised, port_watch_.side_ports());
+  socket_timer_.at(knows_its_port(config_) ? loop_.now() + kLookAtPassedSocket : kNever);
   if (generations_.size() == 1) family.mark.clear();
   for (std::size_t i = 0; i < probed_.size(); ++i) {
     const ServiceSocket& socket = probed_[i];
@@ -198,27 +215,118 @@ void WorkerProcesses::on_port_found(const ServiceSocket& socket) {
   probes_.front()->move_to(socket, is_shared(0, socket));
 }
 
+void WorkerProcesses::watch_port(const Generation& generation) {
+  const GenerationPorts& ports = ports_->of(generation.number);
+  if (ports.source() != task::PortSource::kOwn) return port_watch_.stop();
+  const std::uint16_t port = ports.used[0].bound().port;
+  if (port_watch_.has_begun(generation.number, port)) return;
+  const WorkerFamily family{generation.pid, std::string(generation.mark.view())};
+  port_watch_.start(generation.number, scanned_worker(family, ports, new_checks_.advertised), port, generation.since);
+}
+
+bool WorkerProcesses::move_to_better_port(std::uint32_t generation, const ServiceSocket& socket) {
+  if (generation != watched_ || probed_.empty()) return false;
+  on_port_found(socket);
+  return true;
+}
+
+std::vector<admin::Guess> WorkerProcesses::guesses() const {
+  if (ports_ == nullptr || !ports_->serving().was_ready) return {};
+  const GenerationPorts& ports = ports_->serving();
+  status::PortFacts facts{.port = ports.used[0].bound().port,
+                          .source = ports.offered ? ports.source() : task::PortSource::kNone,
+                          .stops_first = ports_->renewal_way() == task::RenewalWay::kStopFirst};
+  // After a second start that has failed too, the task goes back to what it tried first.
+  const bool withholds_offer = last_second_start_ == status::SecondStartCause::kOfferMisused;
+  if (withholds_offer ? !ports.offered : !ports.given[0].is_passed()) facts.second_start = last_second_start_;
+  port_watch_.describe(facts);
+  return status::guesses_of(facts);
+}
+
 void WorkerProcesses::on_offer_misused() {
   if (second_start_.plan != SecondStart::Plan::kPossible) return;
+  stop_for_second_start(status::SecondStartCause::kOfferMisused);
+}
+
+/// Gitea closes a passed socket that has another address than it wants. It then cannot bind the port, but runs on.
+void WorkerProcesses::look_for_dropped_socket() {
+  const Generation* const watched = find(watched_);
+  if (second_start_.plan != SecondStart::Plan::kPossible || watched == nullptr || watched->exited) return;
+  if (watched->accepts != 0) return;
+  socket_timer_.at(loop_.now() + kLookAtPassedSocket);
+  const int fd = probed_[0].listener();
+  if (!reactor::is_nonblocking(fd)) return;
+  if (reactor::WorkerSockets(processes_of(watched_)).holds(reactor::inode_of(fd)) == reactor::Holds::kNo) {
+    stop_for_second_start(status::SecondStartCause::kPortWasHeld);
+  }
+}
+
+void WorkerProcesses::stop_for_second_start(status::SecondStartCause cause) {
   signal(watched_, config_.worker.stop_signal, config_.worker.signal_scope == config::SignalScope::kGroup);
-  second_start_.plan = SecondStart::Plan::kWithoutOffer;
-  probes_.front()->stop();
+  second_start_ = {SecondStart::Plan::kDecided, cause};
+  for (const auto& probe : probes_) probe->stop();
+}
+
+bool WorkerProcesses::takes_sigterm_from(pid_t sender) {
+  // A sender that cannot be identified, such as one outside the container, counts as an operator.
+  const auto found = std::find_if(generations_.begin(), generations_.end(), [sender](const Generation& one) {
+    return sender > 0 && reactor::is_in_family(sender, one.pid, one.mark.view());
+  });
+  if (found == generations_.end()) return false;
+  const bool is_ready = found->ready_at != kNever;
+  const bool has_socket = ports_->of(found->number).given[0].is_passed();
+  const bool is_at_launch = !found->exited && (!is_ready || loop_.now() - found->ready_at < kSignalsParentWithin);
+  if (config_.worker.socket != config::WorkerSocket::kAuto || !has_socket || !is_at_launch ||
+      std::exchange(found->has_signaled_parent, true)) {
+    log_.info("the worker has sent the task SIGTERM",
+              {{"pid", sender},
+               {"reason", "the task stops, as it does for any other sender"},
+               {"fix", has_socket && is_at_launch
+                           ? "if the server takes LISTEN_FDS for a restart of its own, set worker.socket = \"reserve\""
+                           : ""}});
+    return false;
+  }
+  if (found->number == watched_ && !is_ready && second_start_.plan == SecondStart::Plan::kPossible) {
+    ports_->never_pass_again();
+    stop_for_second_start(status::SecondStartCause::kSignalsParent);
+  } else {
+    log_.info("the worker has sent the task SIGTERM",
+              {{"pid", sender},
+               {"reason", "the task ignores it, because the worker takes LISTEN_FDS for a restart of its own"}});
+  }
+  return true;
+}
+
+/// Returns true if a starting server has probably sent SIGTERM to its parent, and that parent was a launcher. Only the
+/// receiver of a signal learns its sender, so this goes by the effects.
+bool WorkerProcesses::has_signaled_launcher(const Generation& generation, const reactor::ExitStatus& status) {
+  const bool is_terminated = status.shell_code() == 128 + SIGTERM;
+  if (generation.accepts != 0 || (status.shell_code() != 0 && !is_terminated)) return false;
+  const bool has_touched_socket = reactor::is_nonblocking(ports_->of(generation.number).given[0].listener());
+  // A launcher such as tini passes the signal back to the server, which stops cleanly.
+  if (!status.by_signal() && has_touched_socket) return !went_into_background(generation, status);
+  if (!is_terminated) return false;
+  // A shell dies of the signal, and leaves the server running.
+  const std::vector<pid_t> left = reactor::family_of(generation.pid, generation.mark.view());
+  return !left.empty() && (has_touched_socket || looks_like_server(left, probed_[0].listener()));
 }
 
 bool WorkerProcesses::wants_second_start(const Generation& generation, const reactor::ExitStatus& status) {
+  using Cause = status::SecondStartCause;
   using Plan = SecondStart::Plan;
   if (generation.number != watched_) return false;
-  if (second_start_.plan != Plan::kPossible) return second_start_.plan == Plan::kWithoutOffer;
-  const auto is_chosen = [](const config::Service& service) { return service.listen.port != 0; };
-  const bool knows_port = config::tells_port_to_bind(config_.worker) ||
-                          std::any_of(config_.task.services.begin(), config_.task.services.end(), is_chosen);
-  const bool took_socket = generation.accepts != 0 || reactor::is_nonblocking(probed_[0].listener());
+  if (second_start_.plan != Plan::kPossible) return second_start_.plan == Plan::kDecided;
+  if (has_signaled_launcher(generation, status)) {
+    second_start_ = {Plan::kDecided, Cause::kSignalsParent};
+    return true;
+  }
   // Status 0 counts too: Node's cluster module and many wrapper scripts end with it when their server has failed.
-  if (took_socket || status.by_signal() || went_into_background(generation, status)) return false;
-  const bool needs_free_port = has_code_without_reuseaddr(config_.worker.command, generation.directory);
-  if (!knows_port && !needs_free_port) return false;
-  if (needs_free_port) second_start_.reservation = config::WorkerSocket::kReserveClose;
-  second_start_.plan = Plan::kWithReservedPorts;
+  if (generation.accepts != 0 || status.by_signal() || went_into_background(generation, status)) return false;
+  // A server that knows its port may have changed the socket's options, and then found that it wants another address.
+  const bool needs_free_port = !reactor::is_nonblocking(probed_[0].listener()) &&
+                               has_code_without_reuseaddr(config_.worker.command, generation.directory);
+  if (!knows_its_port(config_) && !needs_free_port) return false;
+  second_start_ = {Plan::kDecided, needs_free_port ? Cause::kNoReuseAddress : Cause::kPortWasHeld};
   // A worker that was not told the port may need descriptor 3. Its second exit would then hide the real failure.
   if (!config::tells_port_to_bind(config_.worker)) second_start_.exit_to_report = status;
   return true;
@@ -226,23 +334,20 @@ bool WorkerProcesses::wants_second_start(const Generation& generation, const rea
 
 /// Returns false if the worker has not been started again.
 bool WorkerProcesses::start_again() {
-  using Plan = SecondStart::Plan;
-  const Plan plan = std::exchange(second_start_.plan, Plan::kRuledOut);
+  using Cause = status::SecondStartCause;
+  if (std::exchange(second_start_.plan, SecondStart::Plan::kRuledOut) != SecondStart::Plan::kDecided) return false;
+  const Cause cause = second_start_.cause;
+  const config::WorkerSocket reservation =
+      cause == Cause::kNoReuseAddress ? config::WorkerSocket::kReserveClose : config::WorkerSocket::kReserve;
   status::WorkerTrouble first_trouble;
-  if (plan == Plan::kWithoutOffer) {
+  if (cause == Cause::kOfferMisused) {
     first_trouble = trouble();
     ports_->withdraw_offer(watched_);
-    log_.info("the worker is started again",
-              {{"reason", "HAProxy cannot reach it on the port in PORT; without PORT it may take the passed socket"}});
-  } else if (plan == Plan::kWithReservedPorts && ports_->reserve_instead(watched_, second_start_.reservation).ok()) {
-    const bool is_kept = second_start_.reservation == config::WorkerSocket::kReserve;
-    log_.info("the worker is started again",
-              {{"reason", "it has failed while shoal held its port; this time it can bind the port itself"},
-               {"fix", is_kept ? "to skip the first attempt, set worker.socket = \"reserve\""
-                               : "to skip the first attempt, make the server bind with SO_REUSEADDR"}});
-  } else {
+  } else if (!ports_->reserve_instead(watched_, reservation, cause == Cause::kSignalsParent).ok()) {
     return false;
   }
+  last_second_start_ = cause;
+  status::say_second_start(log_, cause);
   if (spawn(watched_) != 0) return false;
   watch(watched_);
   follow(watched_);
@@ -253,17 +358,20 @@ bool WorkerProcesses::start_again() {
 void WorkerProcesses::stop_watching() {
   second_start_.plan = SecondStart::Plan::kRuledOut;
   finder_.stop();
+  port_watch_.stop();
   for (const auto& probe : probes_) probe->stop();
 }
 
 void WorkerProcesses::signal(std::uint32_t generation, int signal, bool whole_group) {
   const Generation* const found = find(generation);
   if (found == nullptr) return;
-  if (generation == watched_ && (signal == SIGKILL || signal == config_.worker.stop_signal)) {
+  const bool ends = signal == SIGKILL || signal == config_.worker.stop_signal;
+  if (ends && generation == watched_) {
     second_start_.plan = SecondStart::Plan::kRuledOut;
     second_start_.exit_to_report.reset();
     finder_.stop();
   }
+  if (ends && generation == port_watch_.generation()) port_watch_.stop();
   if (signal == SIGKILL && found->in_background) {
     for (const reactor::LeftBehind& one : left_behind_by(*found)) {
       static_cast<void>(reactor::signal_process(one.pid, SIGKILL));
@@ -284,6 +392,7 @@ void WorkerProcesses::signal(std::uint32_t generation, int signal, bool whole_gr
 void WorkerProcesses::follow(std::uint32_t generation) {
   const Generation* const found = find(generation);
   if (found == nullptr || found->exited) return stop_watch_.follow({}, 0);
+  watch_port(*found);
   const std::vector<ServiceSocket>& sockets = ports_->of(generation).used;
   if (std::exchange(checks_.serving, found->pid) != found->pid || checks_.listeners[0] != sockets[0].bound()) {
     checks_.directory = found->directory;
@@ -316,6 +425,7 @@ void WorkerProcesses::fill_status(Instant now, std::uint32_t serving, bool is_re
                                                                  : "ending";
     out.workers.push_back({generation.pid, generation.number, std::string(state), to_ms(now - generation.since)});
   }
+  out.guesses = guesses();
 }
 
 void WorkerProcesses::end_all() {
@@ -380,6 +490,7 @@ void WorkerProcesses::on_leader_or_orphan_exit(pid_t pid, const reactor::ExitSta
   const auto found = std::find_if(generations_.begin(), generations_.end(),
                                   [&](const Generation& g) { return g.pid == pid && !g.exited; });
   if (found != generations_.end() && found->number == watched_) finder_.stop();
+  if (found != generations_.end() && found->number == port_watch_.generation()) port_watch_.stop();
   if (found != generations_.end() && wants_second_start(*found, status)) {
     found->exited = true;
     second_start_.first_exit = status;

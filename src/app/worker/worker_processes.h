@@ -10,6 +10,8 @@
 // With worker.socket = "auto", a worker that cannot use what it was given gets a second start, unless an earlier one
 // has served. For example, `python3 -m http.server {port}` exits because shoal listens on that port. It is then started
 // again with the port reserved, as the same generation, and the handler does not hear of the first exit.
+// Gitea also needs a second start. It takes LISTEN_FDS to mean that an older Gitea has started it, and sends its parent
+// SIGTERM.
 #pragma once
 
 #include <sys/types.h>
@@ -24,6 +26,7 @@
 
 #include "admin/status.h"
 #include "app/worker/port_finder.h"
+#include "app/worker/port_watch.h"
 #include "app/worker/ready_probe.h"
 #include "app/worker/service_socket.h"
 #include "app/worker/stop_watch.h"
@@ -73,6 +76,7 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
   [[nodiscard]] std::string_view fix_for_stopped() const override {
     return "resume it; the task's log names the process";
   }
+  [[nodiscard]] bool takes_sigterm_from(pid_t sender) override;
   void suspect_stop() override { stop_watch_.suspect(); }
   void resume() override;
   void end_all() override;
@@ -88,14 +92,15 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
     bool in_background = false;
     bool wants_terminal = false;  // And the kernel has stopped it for that.
     std::uint32_t accepts = 0;    // A bit for each service.
+    bool has_signaled_parent = false;
     std::string directory{};
     std::vector<std::string> variables{};
   };
   /// A SecondStart belongs to the generation that was started last.
   struct SecondStart {
-    enum class Plan : std::uint8_t { kRuledOut, kPossible, kWithReservedPorts, kWithoutOffer };
+    enum class Plan : std::uint8_t { kRuledOut, kPossible, kDecided };
     Plan plan = Plan::kRuledOut;
-    config::WorkerSocket reservation = config::WorkerSocket::kReserve;
+    status::SecondStartCause cause = status::SecondStartCause::kNone;
     std::optional<reactor::ExitStatus> first_exit{};  // This exit is held back until the process group is empty.
     /// If the second run also exits before it is ready, this status takes the place of its own.
     std::optional<reactor::ExitStatus> exit_to_report{};
@@ -111,7 +116,13 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
   void report_no_start(const status::WorkerTrouble& trouble, int exit_code);
   void watch(std::uint32_t generation);
   [[nodiscard]] bool wants_second_start(const Generation& generation, const reactor::ExitStatus& status);
+  void look_for_dropped_socket();
+  void stop_for_second_start(status::SecondStartCause cause);
+  [[nodiscard]] bool has_signaled_launcher(const Generation& generation, const reactor::ExitStatus& status);
   [[nodiscard]] bool start_again();
+  void watch_port(const Generation& generation);
+  [[nodiscard]] bool move_to_better_port(std::uint32_t generation, const ServiceSocket& socket);
+  [[nodiscard]] std::vector<admin::Guess> guesses() const;
   void on_gone(std::uint32_t generation);
   [[nodiscard]] bool is_shared(std::size_t service, const ServiceSocket& socket) const;
   [[nodiscard]] std::string unused_notify_socket();
@@ -142,9 +153,12 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
   PortFinder finder_;
   std::vector<ServiceSocket> probed_;  // The watched generation is probed at these sockets.
   SecondStart second_start_;
+  status::SecondStartCause last_second_start_ = status::SecondStartCause::kNone;
+  PortWatch port_watch_;
   StopWatch stop_watch_;
   WorkerOutput output_;
   reactor::Timer group_timer_;
+  reactor::Timer socket_timer_;
   reactor::TerminalModes terminal_modes_;
   std::vector<Generation> generations_;
   std::string left_behind_;

@@ -103,6 +103,11 @@ void add_task(const admin::TaskStatus& t, Rows& rows) {
   if (t.failed_renewal) {
     rows.push_back({"last renewal", "failed: " + plain_text(*t.failed_renewal) + "; " + admin::kRestartRunsRejected});
   }
+  for (const admin::Guess& guess : t.guesses) {
+    rows.push_back({guess.ambiguous ? "doubtful guess" : "guess", plain_text(guess.seen)});
+    rows.push_back({"  cost", guess.cost.empty() ? "none" : plain_text(guess.cost)});
+    rows.push_back({"  to settle it", plain_text(guess.fix)});
+  }
   const std::string proxies = number(t.proxies_in_rotation) + (t.proxies_in_rotation == 1 ? " HAProxy" : " HAProxies");
   if (has_services(t)) {
     rows.push_back({rotation_label(t), proxies + ", in all its backends"});

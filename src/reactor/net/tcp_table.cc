@@ -239,6 +239,23 @@ bool each_connection_at(std::uint16_t port, const Binds& binds, const std::funct
                         });
 }
 
+std::uint64_t digest_of_listeners() {
+  std::uint64_t digest = 0;
+  // Inodes are handed out in sequence, so a plain sum would often be the same for different sets.
+  const auto add = [&digest](std::uint64_t inode) { digest += inode * inode * inode + 1; };
+  const bool is_told = each_socket_at(0, 1U << kListen, 0, [&](const char* message, std::size_t size) {
+    add(read_connection(message, size).inode);
+    return true;
+  });
+  if (is_told) return digest;
+  std::size_t connections = 0;
+  each_tcp_socket("/proc/net", [&](const TcpSocket& socket) {
+    if (socket.listens) add(socket.inode);
+    return socket.listens || ++connections % kConnectionsSkipped != 0;
+  });
+  return digest;
+}
+
 bool each_listener_at(std::uint16_t port, const std::function<void(const PortListener&)>& f) {
   const bool is_told = each_socket_at(port, 1U << kListen, 0, [&](const char* message, std::size_t size) {
     const TcpConnection socket = read_connection(message, size);

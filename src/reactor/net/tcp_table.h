@@ -38,6 +38,8 @@ struct PortListener {
 using Binds = std::vector<PortListener>;
 /// Calls `f` with each socket of this network namespace that listens on the port. False when that cannot be found out.
 [[nodiscard]] bool each_listener_at(std::uint16_t port, const std::function<void(const PortListener&)>& f);
+/// Returns a number that changes when a TCP socket of this network namespace starts or stops listening.
+[[nodiscard]] std::uint64_t digest_of_listeners();
 
 enum class Connections : std::uint8_t {
   kNone,  // Nobody is connected to that port of this host, accepted or not: no request can be under way there.

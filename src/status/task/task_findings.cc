@@ -128,6 +128,16 @@ void find_full_queues(const admin::TaskStatus& task, std::vector<admin::Finding>
   }
 }
 
+/// A guess that merely has a cost is a hint, which leaves the exit code of `shoal doctor` at 0.
+void find_guesses(const TaskReport& report, const admin::TaskStatus& task, std::vector<admin::Finding>& out) {
+  for (const admin::Guess& guess : task.guesses) {
+    if (guess.cost.empty() || report.own.stopping) continue;
+    out.push_back({std::string(report.own.name), guess.seen, guess.cost, guess.fix,
+                   guess.ambiguous ? admin::kWarning : admin::kInfo});
+    out.back().intended = !guess.ambiguous;
+  }
+}
+
 }  // namespace
 
 void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const HostFacts& host, Instant since,
@@ -141,6 +151,7 @@ void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const
   }
   if (worker_serves) find_silent_sidecars(report, host, out);
   find_open_ports(report, host, out);
+  find_guesses(report, task, out);
   if (worker_serves) find_refusals(report, task, since, ready.reason, out);
   find_full_queues(task, out);
   if (task.failed_renewal && !report.own.stopping) {

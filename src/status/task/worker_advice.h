@@ -23,7 +23,7 @@ struct ProbedPort {
   bool is_passed = false;
   bool accepts = false;
   bool is_queued = false;    // This is true if the test connection is still in the accept queue.
-  bool is_optional = false;  // This is true if the worker may ignore the passed socket and bind a port itself.
+  bool is_optional = false;  // This is true if the worker may ignore this port and bind another one itself.
 };
 
 /// A ListenerSurvey says where the worker's processes listen, as far as /proc shows it.

@@ -2,6 +2,8 @@
 
     NAME@WHERE   Starts an HTTP server that responds with "NAME PID", or with Prometheus metrics if NAME is `gauges`.
     wait:FILE    Waits until FILE exists.
+    take-over    Sends the parent SIGTERM if it is told that it has inherited sockets, as Gitea does.
+    stop-parent  Sends the parent SIGTERM in any case.
 
 WHERE has one of these forms:
     socket                  Use the listening socket that shoal passes.
@@ -11,6 +13,7 @@ WHERE has one of these forms:
 """
 import http.server
 import os
+import signal
 import socket
 import sys
 import threading
@@ -45,6 +48,9 @@ for step in sys.argv[1:]:
     if step.startswith("wait:"):
         while not os.path.exists(step[5:]):
             time.sleep(0.1)
+    elif step in ("take-over", "stop-parent"):
+        if step == "stop-parent" or "LISTEN_" + "FDS" in os.environ:  # The name is split for the same reason as PASSED.
+            os.kill(os.getppid(), signal.SIGTERM)
     else:
         serve(*step.split("@"))
 threading.Event().wait()

@@ -62,6 +62,14 @@ TEST_CASE("a sign that a better port may follow makes the wait long") {
   CHECK(outcome({.ports = {open_at(3000)}, .has_touched_socket = true}) == "3000 at 45");
 }
 
+TEST_CASE("a port that was found to be worse is never chosen again, unless PORT names it") {
+  SidePorts known;
+  known.reject(9000);
+  CHECK(outcome({{open_at(9000)}}, PortSource::kOwn, {}, known) == "none");
+  CHECK(outcome({{open_at(9000), open_at(3001)}}, PortSource::kOwn, {}, known) == "3001 at 5");
+  CHECK(outcome({{open_at(9000, PortHint::kInPort)}}, PortSource::kOwn, {}, known) == "9000 at 1");
+}
+
 TEST_CASE("a new worker is expected where the previous one served") {
   CHECK(outcome({{open_at(3001), open_at(3000)}}, PortSource::kOwn) == "3000 at 0");
   CHECK(outcome({{open_at(3001)}}, PortSource::kOwn) == "3001 at 5");

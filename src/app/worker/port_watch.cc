@@ -1,0 +1,135 @@
+#include "app/worker/port_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "reactor/net/tcp_table.h"
+
+namespace shoal::app {
+namespace {
+
+// Most ports open soon after the start, so the pause between looks grows with the worker's age, within these bounds.
+constexpr Duration kWatchPauseMin = 1s;
+constexpr Duration kWatchPauseMax = 5s;
+constexpr int kWatchPauseShare = 30;
+// These are the waits for the statuses of both responses, and then for their bodies.
+constexpr Duration kStatusesWithin = 2s;
+constexpr Duration kBodiesWithin = 200ms;
+
+}  // namespace
+
+PortWatch::PortWatch(reactor::Loop& loop, const config::Config& config, Log& log, OnBetter on_better)
+    : loop_(loop),
+      config_(config),
+      log_(log),
+      on_better_(std::move(on_better)),
+      root_(loop, "/",
+            [this](WorkerProbe::Result result, int status) {
+              using Protocol = task::PortAnswers::Protocol;
+              if (!question_) return;
+              if (result == WorkerProbe::Result::kAnswered) question_->answers = {Protocol::kHttp, status};
+              if (result == WorkerProbe::Result::kNoHttp) question_->answers = {Protocol::kOther};
+              on_result();
+            }),
+      metrics_(loop, "/metrics", [this](WorkerProbe::Result, int) { on_result(); }),
+      timer_(loop, [this] { look(); }) {
+  for (WorkerProbe* const probe : {&root_, &metrics_}) {
+    probe->keep_responses();
+    probe->use_tls(config.task.services[0].speaks_tls());
+  }
+}
+
+void PortWatch::start(std::uint32_t generation, ScannedWorker worker, std::uint16_t port, Instant started) {
+  stop();
+  if (port != move_.to) move_ = {};
+  if (move_.is_from_worse) side_ports_.reject(move_.from);
+  generation_ = generation;
+  port_ = port;
+  worker_ = std::move(worker);
+  worker_.previous_port = port;
+  started_ = started;
+  review_.emplace(task::PortReview::Options{.serving = port,
+                                            .needs_http = needs_http(config_),
+                                            .start_ends_at = started + config_.worker.ready_timeout,
+                                            .side_ports = side_ports_});
+  timer_.at(loop_.now());
+}
+
+void PortWatch::stop() {
+  review_.reset();
+  listeners_.reset();
+  question_.reset();
+  rivals_.clear();
+  timer_.stop();
+  root_.end();
+  metrics_.end();
+}
+
+void PortWatch::describe(status::PortFacts& out) const {
+  out.rivals = rivals_;
+  if (move_.to == out.port && move_.is_from_worse) out.rejected_port = move_.from;
+}
+
+void PortWatch::look() {
+  if (!review_) return;
+  const Instant now = loop_.now();
+  if (const std::optional<Question> asked = std::exchange(question_, std::nullopt)) {
+    const bool is_http = asked->answers.protocol == task::PortAnswers::Protocol::kHttp;
+    review_->on_answers(
+        now, asked->port,
+        is_http ? task::http_answers(asked->answers.status, root_.response(), metrics_.response()) : asked->answers);
+    root_.end();
+    metrics_.end();
+  }
+  scan();
+  if (const std::optional<task::OpenPort> port = review_->next_to_ask(now)) {
+    ask(*port);
+  } else {
+    timer_.at(now + std::clamp<Duration>((now - started_) / kWatchPauseShare, kWatchPauseMin, kWatchPauseMax));
+  }
+  act_on(review_->verdict());
+}
+
+void PortWatch::scan() {
+  const std::uint64_t listeners = reactor::digest_of_listeners();
+  if (std::exchange(listeners_, listeners) == listeners) return;
+  task::PortScan found = scan_ports(config_, worker_);
+  // PortFinder moves the task to the offered port.
+  std::erase_if(found.ports, [this](const task::OpenPort& port) { return port.at.port == worker_.offered_port; });
+  side_ports_.add(found, port_);
+  review_->on_scan(loop_.now(), found);
+}
+
+void PortWatch::ask(const task::OpenPort& port) {
+  question_ = Question{.port = port.at.port};
+  timer_.at(loop_.now() + kStatusesWithin);
+  for (WorkerProbe* const probe : {&root_, &metrics_}) {
+    probe->aim(address_to_probe(worker_, port));
+    probe->get();
+  }
+}
+
+void PortWatch::on_result() {
+  if (question_ && ++question_->results == 2) timer_.at(loop_.now() + kBodiesWithin);
+}
+
+void PortWatch::act_on(const task::PortReview::Verdict& verdict) {
+  for (const std::uint16_t port : verdict.worse) side_ports_.reject(port);
+  const bool is_news = std::exchange(rivals_, verdict.rivals) != verdict.rivals && !rivals_.empty();
+  if (!verdict.better) {
+    if (is_news) status::say_port_is_in_doubt(log_, port_, rivals_);
+    return;
+  }
+  const std::uint16_t to = verdict.better->at.port;
+  if (move_.from == port_ && move_.to == to && !is_news) return;
+  const Move before = std::exchange(move_, {port_, to, !verdict.is_serving_closed});
+  const std::uint16_t from = port_;
+  if (on_better_(generation_, ServiceSocket::of_worker(address_to_probe(worker_, *verdict.better)))) {
+    return log_.info("the worker has opened a better port",
+                     {{"port", to}, {"before", from}, {"reason", verdict.reason}});
+  }
+  move_ = before;
+  if (is_news) status::say_port_is_in_doubt(log_, port_, rivals_);
+}
+
+}  // namespace shoal::app

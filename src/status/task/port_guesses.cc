@@ -1,0 +1,108 @@
+#include "status/task/port_guesses.h"
+
+#include <string>
+
+namespace shoal::status {
+namespace {
+
+constexpr char kStopsFirst[] =
+    "a renewal stops the worker first, because its port is fixed, so requests wait, and a broken release takes the "
+    "site down unless another task serves it";
+
+/// `--listen` alone would make shoal listen on the port, and some servers then take the next free one.
+std::string flags_for(const std::string& port) { return "`--listen " + port + " --worker-socket reserve`"; }
+
+admin::Guess ambiguous_guess(std::uint16_t port, const std::vector<std::uint16_t>& rivals) {
+  std::string others;
+  for (const std::uint16_t rival : rivals) others.append(others.empty() ? "" : ", ").append(std::to_string(rival));
+  return {.kind = "own_port",
+          .seen = "shoal guessed that port " + std::to_string(port) +
+                  " is for requests, but the worker has also opened " + others,
+          .cost = "if the guess is wrong, requests reach a port that is not meant for them",
+          .fix = "name the right port, as in " + flags_for(std::to_string(rivals.front())) + " or " +
+                 flags_for(std::to_string(port)),
+          .ambiguous = true};
+}
+
+admin::Guess own_port_guess(const PortFacts& facts) {
+  const std::string port = std::to_string(facts.port);
+  admin::Guess out{.kind = "own_port",
+                   .seen = "shoal guessed that port " + port + ", which the worker opened by itself, is for requests",
+                   .cost = facts.stops_first ? kStopsFirst : "the task's start waits until the worker seems idle",
+                   .fix =
+                       "add `--worker-socket reserve` and give the server shoal's port, as in `--port {port}`, so that "
+                       "the old worker serves until the new one works; or keep this port with " +
+                       flags_for(port)};
+  if (facts.rejected_port != 0) {
+    out.cost += "; requests first went to port " + std::to_string(facts.rejected_port) +
+                ", and will again when the whole task restarts";
+  }
+  if (facts.rivals.empty()) return out;
+  admin::Guess ambiguous = ambiguous_guess(facts.port, facts.rivals);
+  if (facts.stops_first) ambiguous.cost.append("; ").append(kStopsFirst);
+  return ambiguous;
+}
+
+admin::Guess second_start_guess(const PortFacts& facts) {
+  admin::Guess out{.kind = "second_start",
+                   .seen = "shoal guessed that the worker binds its port itself, because its first start failed",
+                   .cost = "each start of the task runs the worker twice",
+                   .fix = "add `--worker-socket reserve`"};
+  if (facts.second_start == SecondStartCause::kNoReuseAddress) out.fix = "add `--worker-socket reserve-close`";
+  if (facts.second_start == SecondStartCause::kOfferMisused) {
+    out.seen = "shoal withholds PORT, because the worker bound that port where HAProxy cannot reach it";
+    out.fix = "add `--worker-socket pass`";
+  }
+  if (facts.second_start == SecondStartCause::kSignalsParent) {
+    out.seen = "shoal passes no socket, because the worker seems to take LISTEN_FDS for a restart of its own";
+  }
+  if (facts.source == task::PortSource::kOwn) {
+    out.fix = "add " + flags_for(std::to_string(facts.port));
+  } else if (facts.stops_first) {
+    out.cost.append("; ").append(kStopsFirst);
+  }
+  return out;
+}
+
+}  // namespace
+
+std::vector<admin::Guess> guesses_of(const PortFacts& facts) {
+  std::vector<admin::Guess> out;
+  if (facts.source == task::PortSource::kOwn) out.push_back(own_port_guess(facts));
+  if (facts.second_start != SecondStartCause::kNone) {
+    out.push_back(second_start_guess(facts));
+  } else if (facts.source == task::PortSource::kOffered) {
+    out.push_back({.kind = "offered_port",
+                   .seen = "the worker listens on the port that shoal offered in PORT",
+                   .cost = "",
+                   .fix = "add `--worker-socket reserve`"});
+  }
+  return out;
+}
+
+void say_port_is_in_doubt(Log& log, std::uint16_t port, const std::vector<std::uint16_t>& rivals) {
+  const admin::Guess guess = ambiguous_guess(port, rivals);
+  log.warn("the worker's port is in doubt", {{"port", port}, {"reason", guess.seen}, {"fix", guess.fix}});
+}
+
+void say_second_start(Log& log, SecondStartCause cause) {
+  constexpr std::string_view kEvent = "the worker is started again";
+  if (cause == SecondStartCause::kOfferMisused) {
+    return log.info(
+        kEvent,
+        {{"reason", "HAProxy cannot reach it on the port in PORT; without PORT it may take the passed socket"}});
+  }
+  if (cause == SecondStartCause::kSignalsParent) {
+    return log.info(kEvent,
+                    {{"reason",
+                      "it seems to take LISTEN_FDS for a restart of its own, and to send its parent SIGTERM, as Gitea "
+                      "does; this time it gets no socket"},
+                     {"fix", "to skip the first attempt, add " + flags_for("PORT") + " with the server's port"}});
+  }
+  log.info(kEvent, {{"reason", "it has failed while shoal held its port; this time it can bind the port itself"},
+                    {"fix", cause == SecondStartCause::kPortWasHeld
+                                ? "to skip the first attempt, set worker.socket = \"reserve\""
+                                : "to skip the first attempt, make the server bind with SO_REUSEADDR"}});
+}
+
+}  // namespace shoal::status

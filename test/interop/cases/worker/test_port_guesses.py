@@ -1,0 +1,112 @@
+"""Tests that a task shows what it has guessed about its worker's port, corrects a wrong guess, and runs a server that
+takes LISTEN_FDS for a restart of its own."""
+import json
+import os
+import pathlib
+import signal
+import subprocess
+
+from rig import PYTHON, check, etcd, free_port, hold_true, test, wait_until
+from rig.clients import Load
+from rig.port_site import PORT_WORKER, Site, starts_of
+
+
+def guesses_of(task):
+    return task.get("/v1/status")["task"]["guesses"]
+
+
+def doctor(task):
+    """Returns the findings of `shoal doctor` about guesses."""
+    control = task.settings["control"]["socket"]
+    done = subprocess.run([task.binary, "doctor", "-o", "json", "--control-socket", control], timeout=60,
+                          check=False, capture_output=True, text=True)
+    findings = json.loads(done.stdout)["findings"]
+    return [finding for finding in findings if "guessed" in finding["seen"]]
+
+
+def move_to_the_main_port(scene, site, task, main):
+    """The task's worker opens an admin port at once, and its main port when the file `gate` exists."""
+    gate = pathlib.Path(scene.path("gate"))
+    wait_until(lambda: any(row.in_rotation for row in site.haproxy.servers()), 40, "the admin port")
+    load = Load(site.haproxy.http_port, 100, clients=2, rate=20, posts=False)
+    hold_true(lambda: starts_of(task) == 1, 4, "one worker, until worker.ready_timeout is over")
+    gate.touch()
+    wait_until(lambda: [row.port for row in site.haproxy.servers() if row.in_rotation] == [main], 40, "the main port")
+    result = load.result()
+    check(result["failed"] == 0 and result["ok"], f"clients: {result}")
+    gate.unlink()
+
+
+def admin_first(scene, main):
+    return [f"admin@{free_port()}", f"wait:{scene.path('gate')}", f"app@0.0.0.0:{main}"]
+
+
+@test(seconds=120)
+def test_a_task_moves_to_a_better_port_and_no_restart_returns_to_the_worse(scene):
+    site, main = Site(scene), free_port()
+    task = site.task("web", *admin_first(scene, main), ready_timeout="8s", restart="always")
+    move_to_the_main_port(scene, site, task, main)
+    first = site.expect("web")
+    os.kill(int(first.split()[1]), signal.SIGKILL)
+    wait_until(lambda: starts_of(task) > 2 or check(not site.answer("web"), "the admin port serves"), 40, "a timeout")
+    pathlib.Path(scene.path("gate")).touch()
+    site.expect("web", after=first)
+    check([guess["ambiguous"] for guess in guesses_of(task)] == [False], f"the guesses are {guesses_of(task)}")
+
+
+@test(seconds=120)
+def test_a_task_moves_to_a_better_port_through_etcd(scene):
+    settings, main = etcd.Cluster(scene).settings(), free_port()
+    site = Site(scene, settings)
+    task = scene.task([], "web", more={**settings, "worker": {
+        "command": [PYTHON, PORT_WORKER, *admin_first(scene, main)], "ready_timeout": "8s"}})
+    move_to_the_main_port(scene, site, task, main)
+
+
+@test(seconds=120)
+def test_a_later_port_takes_no_requests_and_doctor_objects_only_to_a_doubt(scene):
+    site, gate, rival = Site(scene), scene.path("gate"), free_port()
+    later = {"gauges": f"gauges@0.0.0.0:{free_port()}", "other": f"other@0.0.0.0:{rival}"}
+    tasks = {name: site.task(name, f"app@{free_port()}", f"wait:{gate}", step) for name, step in later.items()}
+    answers = {name: site.expect(name) for name in tasks}
+    pathlib.Path(gate).touch()
+    tasks["other"].log.wait_for("the worker's port is in doubt", 30)
+    hold_true(lambda: all(site.answer(name) == answers[name] for name in tasks), 3, "the main ports")
+    [finding] = doctor(tasks["other"])
+    check(finding["severity"] == "warning" and f"--listen {rival}" in finding["fix"], f"doctor says {finding}")
+    [finding] = doctor(tasks["gauges"])
+    check(finding["severity"] == "info" and "a broken release" in finding["matters"], f"doctor says {finding}")
+    check(f"--listen {site.port('gauges')}" in tasks["gauges"].command("status"), "status does not name the flag")
+
+
+@test(seconds=120)
+def test_a_server_that_signals_its_parent_is_started_again_and_renewed(scene):
+    site = Site(scene)
+    shell = ["/bin/sh", "-c", f"{PYTHON} {PORT_WORKER} app@{free_port()} take-over; exit $?"]
+    tasks = [site.task("fixed", f"app@{free_port()}", "take-over", restart="always"),
+             site.task("offered", "take-over", "app@PORT", restart="always"),
+             site.task("shell", command=shell, restart="always")]
+    for task in tasks:
+        answer = site.expect(task.name)
+        check(starts_of(task) == 2 and task.log.find("started again.*LISTEN_FDS"), f"the starts of {task.name}")
+        check(guesses_of(task)[-1]["kind"] == "second_start", f"the guesses are {guesses_of(task)}")
+        task.command("renew", task.name, timeout=60)
+        answer = site.expect(task.name, after=answer)
+        os.kill(int(answer.split()[1]), signal.SIGKILL)
+        site.expect(task.name, after=answer)
+        check(starts_of(task) == 4, f"{task.name} was started {starts_of(task)} times")
+
+
+@test(seconds=120)
+def test_a_sigterm_that_is_meant_as_a_stop_stops_the_task(scene):
+    site, gate = Site(scene), scene.path("gate")
+    late = site.task("late", "app@socket", f"wait:{gate}", "stop-parent")
+    always = site.task("always", "stop-parent")
+    stopped = site.task("stopped", "take-over")
+    stopped.log.wait_for("the worker is started again", 30)
+    check(stopped.stop(30) == 0, "an operator's SIGTERM was ignored")
+    check((always.wait(30), starts_of(always)) == (0, 2), "the second worker's SIGTERM was ignored")
+    answer = site.expect("late")
+    hold_true(lambda: site.answer("late") == answer, 2, "the worker")
+    pathlib.Path(gate).touch()
+    check(late.wait(30) == 0 and late.log.find("has sent the task SIGTERM"), "the stop is not explained")
