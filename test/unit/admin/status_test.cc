@@ -45,6 +45,7 @@ Status of_task() {
   task.sidecars = {row, row};
   task.sidecars[1].answered_ms = 0;
   task.sidecars_left_out = 3;
+  task.guesses = {{"own_port", "s", "c", "f", true}};
   task.etcd =
       EtcdKey{"/services/backend/a", "10.0.0.5:8080", true, "was deleted by another client, and has been restored"};
   return s;
@@ -113,6 +114,7 @@ TEST_CASE("the names are those that programs read") {
       R"("unanswered":0},{"name":"proxy","pool":"","address":"","member":"","state":"refused",)"
       R"("reason":"HAProxy has no backend `web`","needs_a_fix":true,"server":"","proxies_up":0,"proxies_total":2,)"
       R"("proxies_in_rotation":0,"in_flight":0,"answered_ms":0,"unanswered":0}],"sidecars_left_out":3,)"
+      R"("guesses":[{"kind":"own_port","seen":"s","cost":"c","fix":"f","ambiguous":true}],)"
       R"("by_hand":false,)"
       R"("etcd":{"key":"/services/backend/a","value":"10.0.0.5:8080","registered":true,)"
       R"("reason":"was deleted by another client, and has been restored"}}})");
