@@ -1,6 +1,7 @@
 #include "status/servers/server_list.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <unordered_map>
 #include <utility>
@@ -69,6 +70,39 @@ OwnerFacts owner_facts(const sidecar::TaskRecord& record, const announce::Standi
           .has_role = has_role,
           .awaits_tags = record.group.side == share::kUndecided};
 }
+
+/// Successors recognizes the tasks from the state file that have been started again, as after a power cut. The sidecar
+/// keeps their old records for a minute, but nothing is wrong with them.
+class Successors {
+ public:
+  explicit Successors(const sidecar::Core& core) : core_(core) {}
+
+  /// Returns true if a later task on the same host has announced itself for the record's backend.
+  [[nodiscard]] bool has_one(const sidecar::TaskRecord& record) {
+    if (!std::exchange(is_gathered_, true)) gather();
+    const auto found = latest_starts_.find(place_of(record));
+    return found != latest_starts_.end() && found->second > record.announcement->generation.start_id;
+  }
+
+ private:
+  using Place = std::pair<std::string_view, std::string>;
+
+  static Place place_of(const sidecar::TaskRecord& record) {
+    return {record.announcement->pool.view(), std::string(to_text(record.endpoint().addr).view())};
+  }
+  void gather() {
+    for (std::uint32_t i = 0; i < core_.registry().size(); ++i) {
+      const sidecar::TaskRecord& record = core_.registry()[i];
+      if (!is_live_task(core_, i) || record.is_remembered()) continue;
+      std::uint64_t& latest = latest_starts_[place_of(record)];
+      latest = std::max(latest, record.announcement->generation.start_id);
+    }
+  }
+
+  const sidecar::Core& core_;
+  bool is_gathered_ = false;
+  std::map<Place, std::uint64_t> latest_starts_;
+};
 
 ReasonDetails reason_details(const sidecar::Core& core, const sidecar::TaskRecord& record,
                              const announce::Standing& standing) {
@@ -216,6 +250,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, c
     row.requests = shown.requests;
     row.traffic = shown.report.traffic;
   };
+  Successors successors(core);
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];
     const bool is_told_twice =
@@ -234,7 +269,14 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, c
     row.by_hand = of_fact[i].by_hand || is_task_out_by_hand(core, i);
     row.told_by = source_of(core, record);
     ReasonDetails details = reason_details(core, record, standing);
-    const OwnerFacts owner = owner_facts(record, standing, !details.role.empty());
+    OwnerFacts owner = owner_facts(record, standing, !details.role.empty());
+    const bool is_missed = record.is_remembered() && of_fact[i].in_rotation == 0 && !standing.reason_text.empty();
+    if (is_missed && !standing.by_operator && successors.has_one(record)) {
+      owner = {.has_ended = true};
+      details.why_out = "a newer task has taken its place";
+    } else if (is_missed && core.registry().claim_of(record).is_displaced()) {
+      details.told_to_task = "its task has ended, and has not come back on that host";
+    }
     finish(row, of_fact[i], owner, std::move(details));
     if (of_fact[i].is_former && row.state == admin::ServerState::kGone) out.pop_back();
   }
