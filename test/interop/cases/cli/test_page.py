@@ -209,6 +209,17 @@ def test_the_page_shows_options_and_a_maintenance(scene):
     check(browser.errors() == [], f"errors: {browser.errors()}")
 
 
+@test()
+def test_the_page_does_not_let_a_redirect_hide_a_dead_service(scene):
+    proxy = Proxy(scene)
+    task = serving_task(scene, proxy, "web", "app.example.com", route_option=["redirect_from=www.example.com"])
+    browser = browser_at(scene, proxy.metrics_port)
+    wait_shown(browser, "app.example.com", "serving", "www.example.com")
+    task.stop()
+    wait_until(lambda: browser.look("document.querySelector('.service summary .bad')?.textContent") == "no task", 30,
+               "the service to be headed as dead", every=0.3)
+
+
 def start_rollout(scene, proxy, route, source=None):
     """Starts two tasks, and runs `shoal rollout` through one, so that the proxy learns of the rollout indirectly."""
     tasks = [routed_task(scene, [] if source else proxy, f"shop-{version}-ip-10-0-113-27.eu-west-1.compute.internal",
