@@ -16,6 +16,7 @@ admin_sources = files(
   'http_client.cc',
   'http_head.cc',
   'http_request.cc',
+  'local_story.cc',
   'maintenance.cc',
   'output_lines.cc',
   'released_text.cc',

@@ -145,7 +145,7 @@ void put_key(Line& line, bool json, std::string_view key) {
   line.put(json ? ':' : '=');
 }
 
-void put_fields(Line& line, bool json, std::initializer_list<Field> fields, Log::Editor editor) {
+void put_fields(Line& line, bool json, std::span<const Field> fields, Log::Editor editor) {
   for (Field field : fields) {
     std::array<char, kValueBytesMax> edited;
     if (editor != nullptr && field.kind == Field::Kind::kText) field.text = editor(field.key, field.text, edited);
@@ -179,7 +179,10 @@ void Log::write(LogLevel level, std::string_view event, std::initializer_list<Fi
     tap_ = tap;
   }
   const bool is_kept = keeper_ != nullptr && level >= LogLevel::kInfo;
-  if (!is_kept && !enabled(level)) return;
+  const bool is_detail =
+      filter_ != nullptr && level >= LogLevel::kInfo && filter_(filter_context_, level, event, fields);
+  const bool is_shown = enabled(is_detail ? LogLevel::kDebug : level);
+  if (!is_kept && !is_shown) return;
   const std::int64_t wall_ms = wall_clock_();
   const auto give = [&](bool json, auto&& to) {
     Line line;
@@ -191,11 +194,20 @@ void Log::write(LogLevel level, std::string_view event, std::initializer_list<Fi
   if (is_kept) {
     give(true, [&](std::string_view text) {
       keeper_(keeper_context_, text.substr(0, text.size() - 1));
-      if (json && enabled(level)) sink_(context_, text);
+      if (json && is_shown) sink_(context_, text);
     });
     if (json) return;
   }
-  if (enabled(level)) give(json, [&](std::string_view text) { sink_(context_, text); });
+  if (is_shown) give(json, [&](std::string_view text) { sink_(context_, text); });
+}
+
+void Log::print(LogLevel level, std::string_view event, std::span<const Field> fields) {
+  if (!enabled(level)) return;
+  Line line;
+  const bool json = format_ == LogFormat::kJson;
+  put_start(line, json, wall_clock_(), level, event);
+  put_fields(line, json, fields, editor_);
+  sink_(context_, line.finish(json));
 }
 
 std::size_t Log::write_text(std::string_view event, std::initializer_list<Field> fields, std::string_view text,

@@ -54,6 +54,9 @@ class Log {
   using Keeper = void (*)(void* context, std::string_view json);
   /// Returns the text to log for a field: either `text`, or another that it has written into `memory`.
   using Editor = std::string_view (*)(std::string_view key, std::string_view text, std::span<char> memory);
+  /// Returns true if a line of level info or above is a detail, which the sink gets only at the level debug. The filter
+  /// may `print` another line in its place. The tap and the keeper get the original in any case.
+  using Filter = bool (*)(void* context, LogLevel level, std::string_view event, std::span<const Field> fields);
   static constexpr std::size_t kLineBytesMax = 4096;
 
   Log(LogLevel level, LogFormat format, Sink sink, void* context, WallClock wall_clock)
@@ -68,6 +71,8 @@ class Log {
     write(LogLevel::kError, event, fields);
   }
   void write(LogLevel level, std::string_view event, std::initializer_list<Field> fields);
+  /// Writes a line to the sink alone, without asking the filter.
+  void print(LogLevel level, std::string_view event, std::span<const Field> fields);
 
   /// Somebody else's words as a line of ours, whatever the level: `fields`, then `text` under the key `line`, as much
   /// of it as one line holds, cut between characters, with partial=true where more is to come. Gives the bytes of
@@ -87,6 +92,12 @@ class Log {
     keeper_context_ = context;
   }
 
+  /// A null `filter` removes the filter.
+  void set_filter(Filter filter, void* context) {
+    filter_ = filter;
+    filter_context_ = context;
+  }
+
   void set_editor(Editor editor) { editor_ = editor; }
   void set_level(LogLevel level) { level_ = level; }
   [[nodiscard]] bool enabled(LogLevel level) const { return level >= level_; }
@@ -98,6 +109,8 @@ class Log {
   void* context_;
   WallClock wall_clock_;
   Editor editor_ = nullptr;
+  Filter filter_ = nullptr;
+  void* filter_context_ = nullptr;
   Tap tap_ = nullptr;
   void* tap_context_ = nullptr;
   Keeper keeper_ = nullptr;

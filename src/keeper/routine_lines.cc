@@ -75,8 +75,10 @@ bool RoutineLines::is_routine(std::string_view line) {
     if (known.is_whole) return message == known.start;
     return message.starts_with(known.start) && message.find(known.part) != std::string_view::npos;
   };
-  return std::any_of(kRoutineMessages.begin(), kRoutineMessages.end(), matches) ||
-         (is_stopping_ && std::any_of(kRoutineInStop.begin(), kRoutineInStop.end(), matches));
+  const bool is_known = std::any_of(kRoutineMessages.begin(), kRoutineMessages.end(), matches);
+  if (message.starts_with("Server ")) has_server_failed_ = !is_known;
+  if (is_local_ && !has_server_failed_ && matches({"backend '", "' has no server available!"})) return true;
+  return is_known || (is_stopping_ && std::any_of(kRoutineInStop.begin(), kRoutineInStop.end(), matches));
 }
 
 }  // namespace shoal::keeper

@@ -34,6 +34,7 @@ MAY_MATCH = {
     "status/haproxy_file/file_log.cc": "parses haproxy.cfg",
     "trust/ledger.cc": "parses the header and footer of the file of tokens",
     "config/audience.cc": "rewords a message for its reader, and nothing but that wording depends on it",
+    "admin/local_story.cc": "retells log lines by their stable names, and nothing but the log depends on it",
 }
 
 # mark() replaces each literal with one of these three.

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "app/common/local_log.h"
 #include "app/common/process.h"
 #include "app/common/render_reply.h"
 #include "app/common/service_manager.h"
@@ -47,7 +48,7 @@ keeper::Keeper::Options keeper_options(const config::Config& config) {
 /// Operators of their own HAProxy get all its lines, and so does a proxy with log.level = "debug".
 reactor::FilteredStderr stderr_for_haproxy(const config::Config& config) {
   if (!config.proxy.is_on || config.log.level == LogLevel::kDebug) return {};
-  keeper::RoutineLines lines;
+  keeper::RoutineLines lines(config.node.local);
   return reactor::FilteredStderr([&lines](std::string_view line) { return lines.is_routine(line); });
 }
 
@@ -321,6 +322,7 @@ class SupervisedApp {
   ProcessLog process_log_;
   Log& log_;
   reactor::Loop loop_;
+  LocalLog local_log_{loop_, config_, log_};
   ServiceManager service_manager_;
   reactor::Reaper reaper_;
   reactor::ChildWatch sidecar_;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "app/common/local_log.h"
 #include "app/common/process.h"
 #include "app/common/render_reply.h"
 #include "app/common/service_manager.h"
@@ -643,6 +644,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   Log& log_;
   Rng rng_;
   reactor::Loop loop_;
+  LocalLog local_log_{loop_, config_, log_};
   reactor::Signals signals_;
   GossipDriver gossip_;
   std::unique_ptr<sidecar::Sidecar> sidecar_;  // From `start` on, with the next two.

@@ -135,7 +135,8 @@ admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
   const task::RenewalProgress progress = task_.progress(generation);
   if (progress.is_over()) return {admin::RenewState::kForgotten};
   admin::RenewReport report{admin::RenewState::kRunning, renewal_step_text(progress.stage)};
-  if (progress.stage == task::RenewalStage::kQueued && task_.awaits_sidecars()) report.reason = "asking the sidecars";
+  if (progress.stage == task::RenewalStage::kQueued && task_.awaits_sidecars())
+    report.reason = config_.node.local ? "asking the proxy" : "asking the sidecars";
   if (progress.stage == task::RenewalStage::kProbation) report.probation_ms = to_ms(config_.worker.probation);
   if (task_.crashes() > 0) report.crashes = task_.crashes();
   if (const std::string obstacle = task_.probation_obstacle(); report.probation_ms && !obstacle.empty())

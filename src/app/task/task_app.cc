@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "app/common/local_log.h"
 #include "app/common/process.h"
 #include "app/common/service_manager.h"
 #include "app/control/gossip_control.h"
@@ -659,6 +660,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   Log& log_;
   Rng rng_;
   reactor::Loop loop_;
+  LocalLog local_log_{loop_, config_, log_, [this] { return announcements_.sidecars_here() > 0; }};
   std::unique_ptr<Worker> workers_;
   TaskServices services_;
   reactor::Signals signals_;

@@ -27,6 +27,17 @@ TEST_CASE("a command that misses an exiting worker is routine, and a reload with
   CHECK_FALSE(lines.is_routine("[ALERT]    (7) : Failed to get the sockets from the old process!"));
 }
 
+TEST_CASE("on a single server, an empty backend is routine if a command has emptied it") {
+  constexpr std::string_view kEmpty = "[ALERT]    (7) : backend 'a' has no server available!";
+  for (const bool is_local : {true, false}) {
+    RoutineLines lines(is_local);
+    CHECK(lines.is_routine("[WARNING]  (7) : Server a/b enters drain state. 0 active and 0 backup servers online."));
+    CHECK(lines.is_routine(kEmpty) == is_local);
+    CHECK_FALSE(lines.is_routine("[WARNING]  (7) : Server a/b is DOWN, reason: Layer4 connection problem"));
+    CHECK_FALSE(lines.is_routine(kEmpty));
+  }
+}
+
 TEST_CASE("the end of the current worker is routine only in a stop") {
   constexpr std::string_view kEnded = "[ALERT]    (7) : Current worker (9) exited with code 143 (Terminated)";
   RoutineLines lines;
