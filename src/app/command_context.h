@@ -32,6 +32,7 @@ class CommandContext {
   [[nodiscard]] cli::CommandTable commands() const { return commands_; }
   [[nodiscard]] const cli::Invocation& invocation() const { return invocation_; }
   [[nodiscard]] const Start& start() const { return start_; }
+  [[nodiscard]] std::vector<std::string>& environment() { return start_.environment; }
   [[nodiscard]] cli::Format format() const;
 
   /// Loads the settings from the settings file, the environment and the flags. Each call rereads the file.

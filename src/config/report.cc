@@ -211,13 +211,19 @@ std::string values_json(const Loaded& loaded) {
   return out + "\n}\n";
 }
 
-std::string check_json(const Loaded& loaded) {
+std::string check_json(const Loaded& loaded, std::span<const std::string> environment_files) {
   std::string out;
   JsonWriter json(out);
   json.begin_object();
   json.boolean("ok", loaded.errors.empty());
   write_problems(json, "errors", loaded.errors);
   write_problems(json, "warnings", loaded.warnings);
+  if (!environment_files.empty()) {
+    json.key("environment_files");
+    json.begin_array();
+    for (const std::string& file : environment_files) json.text(file);
+    json.end_array();
+  }
   json.end_object();
   return out + "\n";
 }

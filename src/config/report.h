@@ -2,6 +2,7 @@
 #pragma once
 
 #include <span>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -26,7 +27,7 @@ inline constexpr std::string_view kSourcesHelp =
 [[nodiscard]] std::string values_text(const Loaded& loaded);
 [[nodiscard]] std::string values_json(const Loaded& loaded);
 
-/// {"ok": ..., "errors": [...], "warnings": [...]}
-[[nodiscard]] std::string check_json(const Loaded& loaded);
+/// {"ok": ..., "errors": [...], "warnings": [...]}, and "environment_files" if there are any.
+[[nodiscard]] std::string check_json(const Loaded& loaded, std::span<const std::string> environment_files = {});
 
 }  // namespace shoal::config

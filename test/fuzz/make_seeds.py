@@ -337,6 +337,7 @@ def main(root: pathlib.Path, out: pathlib.Path) -> None:
         pem = (root / "test" / "unit" / "tls" / "pem" / f"{name}.pem").read_text(encoding="ascii")
         seeds.add("certificate", name, ssl.PEM_cert_to_DER_cert(pem))
     seeds.add("config_reader", "packaged", (root / "packaging" / "haproxy.cfg").read_bytes())
+    seeds.add("environment_file", "some", b"# One\nA=b c \nB = 'x\ny' \"z\\$\"\r\nexport C=\\\n1\n")
     seeds.add("settings", "example", uncommented(example).encode())
     task = (root / "test" / "fuzz" / "seeds" / "settings" / "task.toml").read_text(encoding="utf-8")
     seeds.add("settings", "utf16", task.split("#environment")[0].encode("utf-16"))

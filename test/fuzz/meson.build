@@ -16,6 +16,7 @@ fuzz_targets = {
   'config_file': [haproxy_dep, 'haproxy'],
   'config_reader': [haproxy_dep, 'haproxy'],
   'coordinates': [serf_dep, ''],
+  'environment_file': [config_dep, ''],
   'etcd_client': [etcd_dep, 'etcd'],
   'etcd_messages': [etcd_dep, 'etcd'],
   'haproxy': [haproxy_dep, 'haproxy'],

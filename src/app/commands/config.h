@@ -7,6 +7,7 @@
 #include "app/command_context.h"
 #include "app/haproxy/file_preflight.h"
 #include "app/proxy/proxy_setup.h"
+#include "app/unit_environment.h"
 #include "cli/command.h"
 #include "config/exit_codes.h"
 #include "config/report.h"
@@ -18,6 +19,7 @@ inline constexpr std::string_view kHelp =
     "       shoal config print [sidecar|task|proxy] [-c FILE] [-o json] [flags]\n"
     "       shoal config reference [-o json]\n\n"
     "check      Reports everything that is wrong with the settings, and starts nothing. Exits 0 or 78.\n"
+    "           For /etc/shoal/NAME.toml it also reads shoal.env and NAME.env, as the unit does.\n"
     "print      Shows each value and where it came from, in the form of a settings file.\n"
     "reference  Describes every setting, in Markdown.\n\n"
     "Examples:\n"
@@ -27,13 +29,17 @@ inline constexpr std::string_view kHelp =
     "Flags are those of shoal sidecar, shoal task and shoal proxy.\n\n";
 
 inline int check(CommandContext& context) {
+  UnitEnvironment unit(context.invocation().file);
+  unit.add_to(context.environment());
   config::Loaded loaded = context.load_settings();
   if (loaded.errors.empty()) loaded.config.proxy.is_on ? check_proxy(loaded) : check_written_file(loaded);
+  unit.amend(loaded);
   const int code = loaded.errors.empty() ? 0 : config::kExitBadSettings;
   if (context.format().json) {
-    const int printed = print(config::check_json(loaded));
+    const int printed = print(config::check_json(loaded, unit.files_read()));
     return code != 0 ? code : printed;
   }
+  for (const std::string& file : unit.files_read()) print_problem("", "note: the check has read " + file);
   print_warnings(loaded);
   if (code != 0) return fail_with(loaded);
   return print("settings are good\n");

@@ -1,0 +1,75 @@
+#include "app/unit_environment.h"
+
+#include <cerrno>
+#include <string_view>
+#include <utility>
+
+#include "config/environment_file.h"
+#include "config/limits.h"
+#include "reactor/fs/directory.h"
+#include "reactor/fs/file.h"
+#include "reactor/process/subprocess.h"
+
+namespace shoal::app {
+
+UnitEnvironment::UnitEnvironment(const std::string& settings_file) {
+  const std::string directory = "/etc/shoal/";
+  const std::string base = settings_file.substr(settings_file.rfind('/') + 1);
+  const std::size_t suffix = base.rfind(".toml");
+  if (suffix == std::string::npos || !reactor::is_same_file(settings_file, directory + base)) return;
+  const std::string name = base.substr(0, suffix);
+  read(directory + "shoal.env");
+  if (name != "shoal") read(directory + name + ".env");
+}
+
+void UnitEnvironment::read(const std::string& path) {
+  const Result<std::string> bytes = reactor::read_file(path, config::kFileBytesMax);
+  if (!bytes.ok()) {
+    const int code = bytes.error().code;
+    if (code == ENOENT) return;
+    const std::string why = code == EACCES ? "run this command as root" : bytes.error().message;
+    return warn(path, "cannot be read, so the check lacks the unit's variables; " + why);
+  }
+  files_read_.push_back(path);
+  config::EnvironmentFile file = config::parse_environment_file(bytes.value());
+  const auto place = [&path](std::size_t line) { return path + ":" + std::to_string(line); };
+  for (const config::EnvironmentFile::Slip& slip : file.slips) warn(place(slip.line), std::string(slip.text));
+  for (auto& [name, variable] : file.variables) variables_[name] = {std::move(variable.value), place(variable.line)};
+}
+
+void UnitEnvironment::warn(const std::string& place, const std::string& text) {
+  warnings_.push_back({place, {}, place + ": " + text});
+}
+
+void UnitEnvironment::add_to(std::vector<std::string>& environment) {
+  for (const std::string& own : environment) {
+    const std::string name = own.substr(0, own.find('='));
+    if (files_read_.empty() || !name.starts_with("SHOAL_") || variables_.contains(name)) continue;
+    warn("env " + name, "is set for this command, but not in the unit's files; unset it to check what the unit gets");
+  }
+  std::vector<std::string> added;
+  added.reserve(variables_.size());
+  for (const auto& [name, variable] : variables_) added.push_back(name + "=" + variable.value);
+  reactor::set_variables(environment, added);
+}
+
+void UnitEnvironment::locate(config::Problem& problem) const {
+  constexpr std::string_view kStart = "env ";
+  const auto found =
+      problem.place.starts_with(kStart) ? variables_.find(problem.place.substr(kStart.size())) : variables_.end();
+  if (found == variables_.end()) return;
+  const bool shows_value = !problem.key.empty() && problem.text.find(" = (secret)") == std::string::npos;
+  if (shows_value && config::holds_assignment(found->second.value)) {
+    problem.text = problem.place + ": the value does not suit " + problem.key +
+                   ", and is not shown because it may hold a secret; check its quotes, and write one variable per line";
+  }
+  problem.text += " (" + found->second.place + ")";
+}
+
+void UnitEnvironment::amend(config::Loaded& loaded) const {
+  for (config::Problem& problem : loaded.errors) locate(problem);
+  for (config::Problem& problem : loaded.warnings) locate(problem);
+  loaded.warnings.insert(loaded.warnings.begin(), warnings_.begin(), warnings_.end());
+}
+
+}  // namespace shoal::app
