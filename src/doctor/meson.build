@@ -5,6 +5,7 @@ doctor_sources = files(
   'host_findings.cc',
   'patch_plan.cc',
   'shared_secrets.cc',
+  'unit_findings.cc',
 )
 doctor_deps = [base_dep, config_dep, haproxy_dep, admin_dep]
 doctor_lib = static_library('doctor', doctor_sources, implicit_include_directories: false, cpp_args: doctor_root,

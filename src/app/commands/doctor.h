@@ -14,6 +14,7 @@
 #include "app/common/process_limits.h"
 #include "app/doctor/doctor.h"
 #include "app/doctor/doctor_diff.h"
+#include "app/doctor/unit_survey.h"
 #include "app/observer/observer.h"
 #include "base/safe_text.h"
 #include "cli/command.h"
@@ -42,7 +43,7 @@ inline constexpr std::string_view kDetails =
     "  It checks the settings, each shoal on this host and HAProxy's configuration. If no shoal is\n"
     "  running, it tests the seeds and HAProxy's socket directly. Given HAProxy's files or directories,\n"
     "  it checks only those, and nothing has to run. With --join, it also names the proxies and sidecars\n"
-    "  that could not be asked.\n\n";
+    "  that could not be asked. Under systemd, it reports shoal's units that fail or keep restarting.\n\n";
 
 using Options = DoctorOptions;
 
@@ -85,12 +86,15 @@ inline int examine(const Options& options, const CommandContext& context, config
   }
   Observer observer;
   Observer::Failure failure;
+  std::vector<admin::Finding> of_units;
   if (loaded.errors.empty() && options.paths.empty() &&
       (names_cluster(loaded) || (!describes_local_shoal(loaded) && falls_back_to_cluster(loaded)))) {
+    // A failing unit may be the reason why no shoal runs here.
+    if (!names_cluster(loaded)) of_units = UnitSurvey().findings();
     failure = observer.start(loaded, context.invocation().command->reach);
   }
   const cli::Outcome found =
-      observer.is_started() ? run_doctor_in_cluster(client) : run_doctor(options, client, failure.errors);
+      observer.is_started() ? run_doctor_in_cluster(client, of_units) : run_doctor(options, client, failure.errors);
   const int printed = print(found.out);
   print_errors(found.errors);
   return printed != 0 ? printed : found.exit_code;

@@ -10,6 +10,7 @@
 #include "app/common/host_settings.h"
 #include "app/doctor/doctor_config.h"
 #include "app/doctor/doctor_diff.h"
+#include "app/doctor/unit_survey.h"
 #include "app/haproxy/file_preflight.h"
 #include "app/haproxy/haproxy_look.h"
 #include "cli/show/cluster_findings.h"
@@ -178,7 +179,7 @@ struct Asked {
 };
 
 /// Collects the findings of each shoal process that listens on one of the control sockets in `sockets`.
-Asked look_at_shoals(Client& client, const std::vector<std::string>& sockets, Findings& out) {
+Asked look_at_shoals(Client& client, const std::vector<std::string>& sockets, UnitSurvey& units, Findings& out) {
   const auto answers = client.ask_each<Findings>(sockets, request::kFindings);
   Asked asked;
   std::vector<std::string> answering;
@@ -201,6 +202,7 @@ Asked look_at_shoals(Client& client, const std::vector<std::string>& sockets, Fi
   }
   const auto statuses = client.ask_each<admin::Status>(answering, request::kStatus);
   for (std::size_t i = 0; i < answering.size(); ++i) {
+    if (statuses[i].ok()) units.on_node(statuses[i].value().name, client.host.process_at(answering[i]));
     complete_config_findings(client.at(answering[i]), statuses[i].ok() ? statuses[i].value().sidecar : std::nullopt,
                              of_each[i]);
     // Every shoal on this host reports the same finding about its private network, so doctor shows it once.
@@ -228,9 +230,13 @@ void look_at_shared_environment(Findings& out) {
 
 Asked look_at_host(Client& client, Findings& out) {
   const config::Loaded& loaded = client.loaded;
+  UnitSurvey units;
+  // A command that names one control socket asks only about that process.
+  if (loaded.config.control.kind == config::Control::Kind::kAuto)
+    out.insert(out.end(), units.findings().begin(), units.findings().end());
   look_at_shared_environment(out);
   std::vector<std::string> sockets = control_sockets_here(client.host, loaded);
-  const Asked asked = look_at_shoals(client, sockets, out);
+  const Asked asked = look_at_shoals(client, sockets, units, out);
   std::vector<ControlPlace> closed;
   if (loaded.config.control.kind == config::Control::Kind::kAuto) closed = client.host.find_shoals(loaded).denied;
   for (const ControlPlace& place : closed) {
@@ -241,6 +247,7 @@ Asked look_at_host(Client& client, Findings& out) {
   for (const ControlPlace& place : fitting_places(sockets, loaded))
     (place.role == "task" ? roles.has_task : roles.has_sidecar) = true;
   doctor::correct_absences(roles, out);
+  units.name_units(out);
   if (asked.answered + asked.silent > 0 || !closed.empty()) return asked;
   look_without_a_shoal(loaded, out);
   config::Loaded files = loaded;
@@ -274,11 +281,10 @@ cli::Outcome run_doctor(const DoctorOptions& command, Client& client, const std:
                             client.format);
 }
 
-cli::Outcome run_doctor_in_cluster(Client& client) {
+cli::Outcome run_doctor_in_cluster(Client& client, std::vector<admin::Finding> found) {
   if (auto failure = client.connect()) return *failure;
   const Result<admin::ClusterReport> report = client.reports(std::string(admin::kAskFindings));
   if (!report.ok()) return cli::failed(report.error());
-  Findings found;
   add_problems(client.loaded, "", found);
   const std::size_t answered = cli::add_cluster_findings(report.value(), found);
   return cli::tell_findings(found,

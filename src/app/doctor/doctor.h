@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "admin/findings.h"
 #include "app/cli/client/client.h"
 #include "app/doctor/doctor_options.h"
 
@@ -15,9 +16,9 @@ namespace shoal::app {
 [[nodiscard]] cli::Outcome run_doctor(const DoctorOptions& command, Client& client,
                                       const std::vector<std::string>& cluster_errors);
 
-/// Reports the findings of every proxy and sidecar in the cluster.
+/// Reports the findings of every proxy and sidecar in the cluster, after those in `found`.
 /// REQUIRES: the control socket in the settings belongs to the helper process that queries a cluster from outside (see
 /// app/observer/observer.h).
-[[nodiscard]] cli::Outcome run_doctor_in_cluster(Client& client);
+[[nodiscard]] cli::Outcome run_doctor_in_cluster(Client& client, std::vector<admin::Finding> found);
 
 }  // namespace shoal::app

@@ -1,5 +1,6 @@
 # Builds `shoal doctor`, which finds configuration problems and prints a patch that fixes them.
-app_doctor_sources = files('doctor.cc', 'doctor_config.cc', 'doctor_diff.cc', 'patch_check.cc', 'patch_inputs.cc')
+app_doctor_sources = files('doctor.cc', 'doctor_config.cc', 'doctor_diff.cc', 'patch_check.cc', 'patch_inputs.cc',
+  'unit_survey.cc')
 app_doctor_deps = [app_common_dep, app_cli_dep, app_haproxy_dep, app_inspect_dep, admin_dep, haproxy_dep, doctor_dep,
   gossip_dep]
 app_doctor_lib = static_library('app-doctor', app_doctor_sources, implicit_include_directories: false,
