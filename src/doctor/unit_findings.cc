@@ -43,11 +43,9 @@ std::optional<admin::Finding> judge_unit(const Unit& unit, std::int64_t now_us) 
     out.fix += ", then start the unit again, or dismiss it with `systemctl reset-failed`";
   } else if (unit.sub_state.starts_with("auto-restart")) {
     out.seen = "the unit is down and waits for its restart: " + last_end_of(unit) + restarts;
-  } else if (unit.state == "inactive" || unit.restarts == 0) {
-    return std::nullopt;
-  } else if (unit.state == "activating") {
+  } else if (unit.state == "activating" && unit.restarts > 0) {
     out.seen = "the unit has ended, and is starting again" + restarts;
-  } else if (unit.restarts >= kRestartsOfLoop && age < kSettledSeconds) {
+  } else if (unit.state != "inactive" && unit.restarts >= kRestartsOfLoop && age < kSettledSeconds) {
     out.seen = "the unit keeps ending, and was last restarted " + std::to_string(age) + " s ago" + restarts;
     out.matters = "requests may fail each time";
     out.severity = admin::kWarning;

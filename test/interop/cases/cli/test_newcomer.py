@@ -35,7 +35,7 @@ class User:
 
     def start(self, name, *words, **variables):
         program = self.scene.run(name, [*self.shoal, *words], env=self.environment(words, variables))
-        program.log.wait_for("task started|HAProxy connected", 40)
+        program.log.wait_for("task started|starting the service|HAProxy connected", 40)
         return program
 
     def ask(self, *words, **variables):
@@ -72,8 +72,8 @@ def alarms_of_a_correct_start(scene, user, server):
     """Runs a proxy and some tasks without a mistake, and returns the warnings and errors in the proxy's log."""
     proxy = user.start("proxy", *PROXY, "--local")
     user.is_told(["doctor"], "start `shoal task`", "--local", never=r"sidecar|gossip\.join")
-    user.start("old", *TASK, "--local", "--tag", "v=1", *server).log.wait_for('"accepted"', 30)
-    user.start("shop", "task", "--local", "--route", "shop.localhost", *server).log.wait_for('"accepted"', 30)
+    user.start("old", *TASK, "--local", "--tag", "v=1", *server).log.wait_for("sends requests", 30)
+    user.start("shop", "task", "--local", "--route", "shop.localhost", *server).log.wait_for("sends requests", 30)
     user.is_told(["share", "app.localhost", "v=2", "0%"], code=0)
     own = ("--control-socket", scene.path("new.sock"))
     new = user.start("new", *TASK, "--local", "--tag", "v=2", *own, *server)

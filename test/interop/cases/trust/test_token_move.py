@@ -1,7 +1,7 @@
 """Tests moving a running cluster of a release that has no tokens to --require-token, under load."""
 import re
 
-from rig import KEY_TEXT, Say, check, own_run_directory, released, test, wait_until
+from rig import KEY_TEXT, check, own_run_directory, released, test, wait_until
 from rig.cli import doctor
 from rig.proxy.client import RoutedLoad
 from rig.proxy.restarts import start_beside
@@ -22,7 +22,7 @@ def replace_with(proxy, flags):
     # The new name gives the new process its own log. The release's HAProxy overwrites what others append to its log.
     proxy.name += "+"
     start_beside(proxy, "--replace", *flags.split()).wait(20)
-    proxy.log.wait_for(Say.SIDECAR_STARTED, 30)
+    proxy.log.wait_for("HAProxy connected", 30)
     wait_until(lambda: proxy.haproxy_pid() != haproxy, 30, "the reload of the adopted HAProxy")
 
 
