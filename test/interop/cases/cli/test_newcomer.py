@@ -218,7 +218,7 @@ def test_the_command_that_an_error_advises_serves(scene):
         "require('http').createServer((_, response) => response.end('hello')).listen(process.env.PORT, '127.0.0.1')")
     root.start("proxy", *PROXY, "--local")
     task = root.start("task", *advice.group(1).split(), HOME=scene.dir, npm_config_update_notifier="false")
-    task.log.wait_for('"accepted"', 60)
+    task.log.wait_for("sends requests", 60)
     page = subprocess.check_output(["curl", "-s", "--noproxy", "*", "app.localhost:8080"], text=True, timeout=30)
     check(page == "hello", f"the page is {page!r}")
     check(task.stop(40) == 0, "the task did not end with 0")

@@ -411,7 +411,7 @@ def test_a_token_costs_a_task_at_most_100_kib_of_private_memory(scene):
               [token_task(scene, f"token-{number}", token) for number in range(3)]]
     proxy.wait_serving(*groups[0], *groups[1])
     for task in groups[0] + groups[1]:
-        task.log.wait_for(Say.ACCEPTED, 20)
+        task.log.wait_for(f"{Say.ACCEPTED}|the proxy sends requests", 20)
     plain, with_token = (statistics.median(private_kib(task.pid) for task in group) for group in groups)
     scene.say(f"a task has {plain} KiB of private memory without a token, and {with_token} KiB with one")
     check(with_token - plain <= 100, f"the token costs {with_token - plain} KiB")
