@@ -1,5 +1,5 @@
-"""Tests that each task's unit has a user and secrets of its own, on a machine that is upgraded from a package in which
-all tasks had one user. test/deb calls it."""
+"""Tests that each task's unit has a user, secrets and a directory for data of its own, on a machine that is upgraded
+from a package in which all tasks had one user and no such directory. test/deb calls it."""
 import os
 import subprocess
 
@@ -12,13 +12,14 @@ my $listener = IO::Socket::INET->new_from_fd(3, "r+");
 while (1) {
   my $client = $listener->accept or next;
   while (<$client>) { last if /^\\r?$/ }
-  my $word = open(my $file, ">>", ($ENV{STATE_DIRECTORY} // "/tmp") . "/data") ? "ok" : "no";
+  my ($directory) = split /:/, $ENV{STATE_DIRECTORY} // "/tmp";
+  my $word = open(my $file, ">>", "$directory/data") ? "ok" : "no";
   print $client "HTTP/1.1 200 OK\\r\\nContent-Length: 2\\r\\nConnection: close\\r\\n\\r\\n$word";
   close $client;
 }
 """
 SHARING = ("web", "jobs")
-ODD_NAMES = ("app.example.com", "app.example.com:api", "a" * 26, "a" * 27, "task")
+ODD_NAMES = ("app.example.com", "app.example.com:api", "a" * 26, "a" * 27, "b" * 100, "task", "..")
 
 
 def older(package, folder):
@@ -41,12 +42,15 @@ class Services:
 
     def add(self, name, lines=""):
         host = self.hosts[name] = f"s{len(self.hosts)}.example.com"
-        self.machine.write(f"/etc/shoal/{name}.toml", 'role = "task"\n[worker]\ncommand = ["/usr/local/bin/worker"]\n')
+        self.machine.write(f"/etc/shoal/{name}.toml",
+                           'role = "task"\n[worker]\ncommand = ["/usr/local/bin/worker"]\nprobation = "0s"\n')
         token = self.machine.says(f"shoal token --route {host}")
         self.machine.write(f"/etc/shoal/{name}.env", f"SHOAL_TOKEN={token}\nPASSWORD=of-{name}\n", "600")
         if lines:
-            self.machine.write(f"/etc/systemd/system/shoal-task@{name}.service.d/override.conf",
-                               f"[Service]\n{lines}\n")
+            self.edit(name, lines)
+
+    def edit(self, name, lines):
+        self.machine.write(f"/etc/systemd/system/shoal-task@{name}.service.d/override.conf", f"[Service]\n{lines}\n")
 
     def systemctl(self, verb, *names):
         """Applies the verb to the units, and checks that every running worker can still write its data."""
@@ -59,6 +63,11 @@ class Services:
 
     def pid(self, name):
         return self.machine.says(f"systemctl show --property MainPID --value shoal-task@{name}")
+
+    def directory(self, name):
+        """Returns the value of STATE_DIRECTORY in the newest worker of the unit, or an empty string."""
+        return self.machine.says(f"sed -zn s/^STATE_DIRECTORY=//p /proc/$(pgrep -n -P {self.pid(name)})/environ"
+                                 ).rstrip("\0")
 
     def uid(self, name):
         return self.machine.says(f"ps -o uid= -p {self.pid(name)}")
@@ -75,19 +84,24 @@ def upgrade_running_units(services, package):
     for name in SHARING:
         services.add(name, "StateDirectory=site")
     services.add("blog", "StateDirectory=blog")
-    services.systemctl("start", *SHARING, "blog")
+    services.add("plain")
+    services.systemctl("start", *SHARING, "blog", "plain")
     check("of-web" in services.readable_by("blog", "web"), "the older package already keeps the units apart")
     machine.run(f"apt-get install -y ~root/{os.path.basename(package)}")
-    for verb in ("start", "reload", "restart", "reload"):
-        for name in (*SHARING, "blog"):
+    # A unit that runs cannot be given a directory, so its workers must not be told of one before the restart.
+    data = "/var/lib/shoal-tasks/plain"
+    for verb, of_plain in (("start", ""), ("reload", ""), ("restart", data), ("reload", data)):
+        for name in (*SHARING, "blog", "plain"):
             services.systemctl(verb, name)
+        found = [services.directory(name) for name in ("web", "blog", "plain")]
+        check(found == ["/var/lib/site", "/var/lib/blog", of_plain], f"the directories after the {verb}: {found}")
     check(services.uid("web") == services.uid("jobs") != services.uid("blog"), "the users after the upgrade")
     check(not services.readable_by("blog", "web"), "a worker can read the environment of another service")
 
 
 def start_new_units(services):
     # Without the drop-ins in /run, the machine is as it would be after a boot.
-    services.systemctl("stop", *SHARING, "blog")
+    services.systemctl("stop", *services.hosts)
     services.machine.run("rm -r /run/systemd/system/shoal-task@*")
     for name in ODD_NAMES:
         services.add(name)
@@ -100,6 +114,10 @@ def start_new_units(services):
         by_user.setdefault(services.uid(name), []).append(name)
     check(sorted(names for names in by_user.values() if len(names) > 1) == [["one", "two"], list(SHARING)], by_user)
     check(services.machine.says("systemctl show --property User --value shoal-task@blog") == "shoal-blog", "the name")
+    own = [services.directory(name) for name in (*ODD_NAMES, "one", "two")]
+    check(len(set(own)) == len(own) and {os.path.dirname(path) for path in own} == {"/var/lib/shoal-tasks"}, own)
+    check(services.directory("app.example.com") == "/var/lib/shoal-tasks/app.example.com", own)
+    services.systemctl("stop", *ODD_NAMES, "one", "two")
 
     uid, pid = services.uid("blog"), services.pid("blog")
     services.machine.run(f"kill -9 {pid}")
@@ -107,6 +125,44 @@ def start_new_units(services):
     services.systemctl("start", "blog")
     check(services.uid("blog") == uid, "a crash has changed the user")
     check(not services.machine.says("systemctl list-units --failed --plain --no-legend 'shoal*'"), "a unit has failed")
+
+
+def keep_data(services):
+    """Changes the drop-in of a unit that has data in its default directory."""
+    machine, data = services.machine, "/var/lib/shoal-tasks/plain"
+    machine.run(f"useradd --system app && echo kept >{data}/mark")
+    for lines in ("User=app", "User=app\nDynamicUser=no", "DynamicUser=no", ""):
+        services.edit("plain", lines)
+        machine.run("systemctl daemon-reload")
+        services.systemctl("restart", "plain")
+        check(services.directory("plain") == data and machine.says(f"cat {data}/mark") == "kept", f"with {lines}")
+        machine.run(f"runuser -u nobody -- ls {data}/", fails=True)
+
+    # The second unit starts first, as it may at a boot.
+    services.add("helper", "StateDirectory=shoal-tasks/plain")
+    services.systemctl("stop", "plain")
+    machine.run("rm -r /run/systemd/system/shoal-task@plain.service.d && systemctl daemon-reload")
+    for name in ("helper", "plain"):
+        services.systemctl("start", name)
+    check(services.uid("helper") == services.uid("plain"), "units that share the default directory have two users")
+
+    services.edit("plain", "StateDirectory=first second")
+    machine.run("systemctl daemon-reload")
+    services.systemctl("reload", "plain")
+    check(services.directory("plain") == data, f"a reload has changed the directory to {services.directory('plain')}")
+    services.systemctl("restart", "plain")
+    check(services.directory("plain") == "/var/lib/first:/var/lib/second", services.directory("plain"))
+    check(services.uid("helper") != services.uid("plain"), "units that no longer share a directory have one user")
+    wait_until(lambda: f"no longer gets {data}" in machine.says("journalctl -u shoal-task@plain"), 10, "the warning")
+    services.edit("plain", "StateDirectory=")
+    services.systemctl("stop", "helper")
+    machine.run("systemctl daemon-reload")
+    services.systemctl("restart", "plain")
+    check(not services.directory("plain"), "an empty StateDirectory does not turn the directory off")
+
+    machine.run("systemctl start shoal-task-user@proxy")
+    check(machine.says("systemctl show --property StateDirectory --value shoal-task@proxy") == "shoal-tasks/proxy",
+          "a task named proxy does not get a directory apart from the proxy's")
 
 
 def keep_secrets_apart(services):
@@ -136,6 +192,10 @@ def check_units(machine, package, folder):
     upgrade_running_units(services, package)
     yield "separates the users of running tasks at their next restart, except for those that share data"
     start_new_units(services)
-    yield "gives each task a user of its own, whatever its name"
+    yield "gives each task a user and a directory of its own, whatever its name"
+    keep_data(services)
+    yield "keeps a task's data when its user changes, and leaves the choice to a drop-in that names a directory"
     keep_secrets_apart(services)
     yield "keeps the proxy's secrets from the tasks"
+    machine.run("apt-get purge -y shoal && grep -q kept /var/lib/shoal-tasks/plain/mark")
+    yield "leaves the applications' data when it is purged"
