@@ -15,12 +15,12 @@ STARTS_TASK = "systemctl enable --now shoal-task@web"
 
 
 @contextlib.contextmanager
-def fresh_machine(tree, package, folder, name):
+def fresh_machine(tree, package, folder, name, has_disk=False):
     """Boots a machine that has the package's file in root's home directory."""
     # Machine names its cgroup after the tree, so machines that run at the same time need different names for it.
     alias = os.path.join(folder, name)
     os.symlink(tree, alias)
-    machine = Machine(alias, f"{alias}.machine")
+    machine = Machine(alias, f"{alias}.machine", has_disk=has_disk)
     try:
         machine.give(package, f"cat >~root/{os.path.basename(package)}")
         yield machine

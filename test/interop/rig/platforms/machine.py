@@ -4,13 +4,14 @@ import subprocess
 
 from rig import AS_ROOT, Failure, check, wait_until
 
-# This script mounts the guest's file systems and starts systemd. Writes go to a tmpfs overlay, and are discarded.
+# This script mounts the guest's file systems and starts systemd. Writes go to an overlay, which is in memory unless the
+# third argument names a directory for it.
 BOOT = """
 set -eu
-tree=$1 root=$2
+tree=$1 root=$2 disk=${3:-$2}
 mount -t tmpfs tmpfs "$root"
-mkdir "$root/upper" "$root/work" "$root/root"
-mount -t overlay -o "lowerdir=$tree,upperdir=$root/upper,workdir=$root/work" overlay "$root/root"
+mkdir -p "$disk/upper" "$disk/work" "$root/root"
+mount -t overlay -o "lowerdir=$tree,upperdir=$disk/upper,workdir=$disk/work" overlay "$root/root"
 cd "$root/root"
 mount -t proc proc proc
 mount -t sysfs -o ro sysfs sys
@@ -31,23 +32,27 @@ exec env -i container=test PATH=/usr/sbin:/usr/bin /lib/systemd/systemd --unit=m
 
 
 class Machine:
-    def __init__(self, tree, folder, has_own_network=True):
+    def __init__(self, tree, folder, has_own_network=True, has_disk=False):
         """Boots the guest. If `has_own_network` is false, the guest shares the test's network, so the test should have
-        its own network namespace."""
-        self.folder = folder
+        its own network namespace. With `has_disk`, the guest's files outlast end(), and boot() starts it again."""
+        self.tree, self.folder, self.has_own_network = tree, folder, has_own_network
+        self.disk = os.path.join(folder, "disk") if has_disk else ""
         groups = subprocess.run(["findmnt", "-n", "-o", "TARGET", "-t", "cgroup2"], capture_output=True, text=True,
                                 check=True).stdout.split()
         check(groups, "this kernel has no cgroup2 for systemd")
         self.group = os.path.join(groups[0], f"shoal-test-{os.getpid()}-{os.path.basename(tree)}")
-        os.mkdir(self.group)
         os.makedirs(os.path.join(folder, "root"))
-        with open(os.path.join(folder, "console"), "wb") as console:
+        self.boot()
+
+    def boot(self):
+        os.mkdir(self.group)
+        with open(os.path.join(self.folder, "console"), "wb") as console:
             # Join the cgroup before unsharing, so that it becomes the root of the guest's cgroup namespace.
             self.process = subprocess.Popen(
                 [*AS_ROOT, "sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', self.group,
                  "unshare", "--mount", "--propagation", "private", "--pid", "--fork", "--kill-child", "--uts",
-                 *(["--net"] if has_own_network else []),
-                 "--ipc", "--cgroup", "sh", "-c", BOOT, "sh", tree, os.path.join(folder, "root")],
+                 *(["--net"] if self.has_own_network else []),
+                 "--ipc", "--cgroup", "sh", "-c", BOOT, "sh", self.tree, os.path.join(self.folder, "root"), self.disk],
                 stdin=subprocess.DEVNULL, stdout=console, stderr=subprocess.STDOUT)
         self.first = None
         wait_until(self.is_up, 60, "systemd is up", every=0.1)
