@@ -1,5 +1,6 @@
 task_sources = files(
   'attachment.cc',
+  'before_run.cc',
   'check_failure.cc',
   'drain.cc',
   'health.cc',
@@ -12,6 +13,7 @@ task_sources = files(
   'port_review.cc',
   'probation_clock.cc',
   'readiness.cc',
+  'release_links.cc',
   'renewal.cc',
   'renewer.cc',
   'stop_detector.cc',

@@ -71,8 +71,7 @@ void Renewal::on_deadline(Instant now, SupervisorOutbox& out) {
     case State::kSpawning:
     case State::kStarting:
       out.note(Kind::kNewNotReady, elapsed(now), static_cast<std::int32_t>(generation_));
-      state_ = State::kEnding;
-      return kill(now, out);
+      return stop(now, now + options_.end_grace - options_.drain_share, out);
     case State::kEnding:
       if (told_ == Told::kKilled) {
         out.note(Kind::kGroupAbandoned, elapsed(now), static_cast<std::int32_t>(generation_));

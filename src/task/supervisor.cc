@@ -50,6 +50,17 @@ void Supervisor::start(Instant now, SupervisorOutbox& out) {
   happen(now, Event::kStart, out);
 }
 
+void Supervisor::cancel_start(Instant now, std::int32_t exit_code, SupervisorOutbox& out) {
+  tick(now, out);
+  SHOAL_ASSERT(state_ == State::kIdle);
+  started_ = now;
+  own_code_ = exit_code;
+  out.note(Note::Kind::kStartCancelled, Duration{}, exit_code);
+  begin_stop(now);
+  stop_serving(now, out);
+  finish_or_leave(now, out);
+}
+
 void Supervisor::on_worker_started(Instant now, std::uint32_t generation, SupervisorOutbox& out) {
   tick(now, out);
   if (generation == worker_.generation) return happen(now, Event::kWorkerStarted, out);
@@ -255,7 +266,7 @@ void Supervisor::announce(Instant now, SupervisorOutbox& out) {
 
 void Supervisor::give_up_starting(Instant now, SupervisorOutbox& out) {
   out.note(Kind::kNotReadyInTime, now - worker_.since);
-  if (retries_starts()) return end_worker_by_force(now, out);
+  if (retries_starts()) return end_unready_worker(now, out);
   own_code_ = kExitTemporary;
   begin_stop(now);
   depart_at_once(out);
@@ -289,7 +300,7 @@ void Supervisor::lose_worker(Instant now, SupervisorOutbox& out) {
 }
 
 bool Supervisor::is_restarted_after(WorkerExit exit) const {
-  if (worker_.sequel == Sequel::kRetry) return true;
+  if (worker_.sequel == Sequel::kRetry || always_restarts_) return true;
   switch (options_.restart) {
     case Restart::kNever: return false;
     case Restart::kOnFailure: return exit.is_failure();
@@ -310,6 +321,14 @@ void Supervisor::not_started(Instant now, SupervisorOutbox& out) {
   depart_at_once(out);
   stop_serving(now, out);
   finish_or_leave(now, out);
+}
+
+/// Requests may be waiting for the next worker, so this one gets only what a stop has left after its drain.
+void Supervisor::end_unready_worker(Instant now, SupervisorOutbox& out) {
+  state_ = State::kEnding;
+  deadline(Timer::kReady) = kNever;
+  tell_ending(now, out);
+  deadline(Timer::kWorkerKill) = now + budget_.kill_at - budget_.drain_share;
 }
 
 /// What is left of the worker is of no use: a new one follows when it is gone.

@@ -24,8 +24,8 @@
 // The worker's end. With `restart` it is started anew on the same listener, where clients wait meanwhile: at once, then
 // after 1 s doubling to 30 s with jitter, from the beginning when it was ready for a minute. It is withdrawn at once,
 // or after `backlog_wait` unless the new worker is ready by then, and announced again when that is ready. A worker that
-// is not ready in time has crashed. Without `restart` its end is the task's. What the first worker's start finds wrong
-// with the program (126, 127) always is.
+// is not ready in time gets the stop signal, and counts as crashed. Without `restart` its end is the task's. What the
+// first worker's start finds wrong with the program (126, 127) always is.
 //
 // A renewal's change. Both generations accept on one listener, but a connection that HAProxy keeps belongs to the old
 // one, and a request that goes out on it while the old one closes it is lost. So the task steps aside first: it says
@@ -152,6 +152,10 @@ class Supervisor final {
   Supervisor(const Options& options, Rng rng, Instant now);
 
   void start(Instant now, SupervisorOutbox& out);
+  /// Ends the task without a worker, because worker.before has failed. REQUIRES: `start` has not been called.
+  void cancel_start(Instant now, std::int32_t exit_code, SupervisorOutbox& out);
+  /// While this is set, the worker is restarted whatever `restart` says. The task's exit would cut worker.before short.
+  void set_always_restarts(bool is_on) { always_restarts_ = is_on; }
   // Of any generation; one that was given up is ignored.
   /// After fork: the worker runs, or will say that it could not be executed.
   void on_worker_started(Instant now, std::uint32_t generation, SupervisorOutbox& out);
@@ -233,6 +237,8 @@ class Supervisor final {
   /// The generation that takes over when the present drain ends; 0 = none.
   [[nodiscard]] std::uint32_t successor() const { return state_ == State::kChanging ? renewal_.generation() : 0; }
   [[nodiscard]] bool is_stopping() const { return stop_began_ != kNever; }
+  /// Returns when a stop's budget is used up. REQUIRES: is_stopping().
+  [[nodiscard]] Instant stop_ends_at() const { return stop_began_ + budget_.total; }
   /// What the drain is to judge now.
   [[nodiscard]] Drain::Phase drain_phase() const;
   /// Returns when the present drain is cut short.
@@ -350,6 +356,7 @@ class Supervisor final {
   void change(Instant now, bool old_has_exited, SupervisorOutbox& out);
   void swap_generations(Instant now, SupervisorOutbox& out);
   void serve_with(Instant now, std::uint32_t generation);
+  void end_unready_worker(Instant now, SupervisorOutbox& out);
   void end_worker_by_force(Instant now, SupervisorOutbox& out);
   void end_task_with_worker(Instant now, SupervisorOutbox& out);
   void begin_stop(Instant now);
@@ -368,7 +375,7 @@ class Supervisor final {
   void done(SupervisorOutbox& out);
   [[nodiscard]] bool is_restarted_after(WorkerExit exit) const;
   [[nodiscard]] bool retries_starts() const {
-    return options_.restart != Restart::kNever || worker_.sequel == Sequel::kRetry;
+    return options_.restart != Restart::kNever || worker_.sequel == Sequel::kRetry || always_restarts_;
   }
   [[nodiscard]] Duration since_stop(Instant now) const { return now - (is_stopping() ? stop_began_ : started_); }
   [[nodiscard]] std::int32_t exit_code() const;
@@ -397,6 +404,7 @@ class Supervisor final {
   } worker_;
   Renewal renewal_;
   bool renewal_wanted_ = false;
+  bool always_restarts_ = false;
   Backoff backoff_;
   std::uint32_t restarts_in_a_row_ = 0;
   std::uint32_t last_generation_ = 0;

@@ -52,6 +52,7 @@ struct Note {
     kEndedAfterSignal,  // since a signal was passed on to the worker, which then ended by itself; number: the signal
     kInBackground,      // the process that was started has ended, and the server runs on
     kWorkerNotStarted,  // number: 126 or 127
+    kStartCancelled,    // worker.before has failed; number: the task's exit code
     kNotReadyInTime,    // since its start
     // A worker that is started anew; since the first of them, what is not said otherwise.
     kRestartDue,      // elapsed: from now until it is started; number: restarts so far

@@ -51,6 +51,7 @@ void log_note(Log& log, const Note& note, const NoteContext& context) {
     case Note::Kind::kDrainSkipped:
     case Note::Kind::kEndedAfterSignal:
     case Note::Kind::kInBackground: return log_with_cure(log, note, context);
+    case Note::Kind::kStartCancelled:
     case Note::Kind::kWorkerNotStarted: return line(LogLevel::kError, "worker not started", "exit_code");
     case Note::Kind::kNotReadyInTime:
       return log.error("worker was not ready within worker.ready_timeout; it is stopped",

@@ -37,10 +37,7 @@ void Supervisor::start_over(Instant now, SupervisorOutbox& out) {
   tick(now, out);
   SHOAL_ASSERT(is_retrying());
   worker_.sequel = Sequel::kRenewal;
-  state_ = State::kEnding;
-  deadline(Timer::kReady) = kNever;
-  tell_ending(now, out);
-  deadline(Timer::kWorkerKill) = now + budget_.kill_at - budget_.drain_share;
+  end_unready_worker(now, out);
 }
 
 void Supervisor::move_to_newcomer(Instant now, SupervisorOutbox& out) {

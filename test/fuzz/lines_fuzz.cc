@@ -9,6 +9,7 @@
 #include "target.h"
 #include "task/line_log.h"
 #include "task/port_choice.h"
+#include "task/release_links.h"
 
 namespace {
 
@@ -42,12 +43,24 @@ struct Lines {
   }
 };
 
+// In this file system, every name that ends in "l" is a link. An argument stays as it is while no link moves.
+void check_links(std::string_view word) {
+  const task::LinkReader reader{[](const std::string& path) { return std::string(path.ends_with('l') ? "../x" : ""); },
+                                [](const std::string&) { return true; }};
+  task::ReleaseLinks links;
+  links.add_word(word, "/srv", reader);
+  std::vector<std::string> words{std::string(word)};
+  links.pin(words, reader);
+  SHOAL_ASSERT(words[0] == word);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   // A worker's arguments are any bytes too. They give no hint about a port that they do not contain.
   const std::string_view words = as_text(Bytes(data, size));
   SHOAL_ASSERT(task::hint_about(80, words) == task::PortHint::kNone || words.find("80") != words.npos);
+  check_links(words.substr(0, 256));
   fuzz::Input in(data, size);
   const std::size_t most = 4 + in.u8() % 60;
   Lines lines{{}, Log(LogLevel::kError, in.flag() ? LogFormat::kJson : LogFormat::kText, &check_line, nullptr, [] {

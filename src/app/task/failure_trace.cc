@@ -17,6 +17,7 @@ std::string worker_failure_text(const task::Note& note) {
   const std::string status = "status " + std::to_string(note.number);
   if (note.kind == task::Note::Kind::kWorkerExited) return "exited with " + status;
   if (note.kind == task::Note::Kind::kWorkerNotStarted) return "could not be run (" + status + ")";
+  if (note.kind == task::Note::Kind::kStartCancelled) return "was not started, because worker.before failed";
   return note.kind == task::Note::Kind::kNotReadyInTime ? "was not ready within worker.ready_timeout" : "";
 }
 

@@ -1,6 +1,7 @@
 # task: one doctest binary; each *_test.cc mirrors a file of src/task/.
 unit_task_sources = files(
   'attachment_test.cc',
+  'before_run_test.cc',
   'check_failure_test.cc',
   'drain_test.cc',
   'health_test.cc',
@@ -12,6 +13,7 @@ unit_task_sources = files(
   'port_choice_test.cc',
   'port_review_test.cc',
   'readiness_test.cc',
+  'release_links_test.cc',
   'renewal_test.cc',
   'renewer_test.cc',
   'stop_detector_test.cc',

@@ -223,10 +223,11 @@ TEST_CASE("a new generation that fails changes nothing") {
     t.started(2).after(59'999ms);
     CHECK(t.take() == "");
     t.after(1ms);
-    CHECK(t.take() == "signal 9 of 2");
+    CHECK(t.take() == "signal 15 of 2");
     CHECK(t.has_note(Note::Kind::kNewNotReady));
     t.ready(2);  // Too late.
     CHECK(t.take() == "");
+    CHECK(t.after(5s).take() == "signal 9 of 2");
     CHECK(t.supervisor.generation() == 1);
   }
   SUBCASE("and the next try may succeed") {
@@ -301,7 +302,7 @@ TEST_CASE("the serving worker's end during a renewal") {
     t.after(19'999ms);
     CHECK(t.take() == "");
     t.after(1ms);
-    CHECK(t.take() == "signal 9 of 2");
+    CHECK(t.take() == "signal 15 of 2");
   }
 }
 

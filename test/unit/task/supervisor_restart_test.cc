@@ -166,8 +166,9 @@ TEST_CASE("a crash loop that all tasks share backs off after 30 restarts") {
 TEST_CASE("a worker that is not ready in time counts as crashed where there is a restart") {
   Trace t(restarting());
   t.start().started().after(60s);
-  CHECK(t.take() == "spawn, signal 9");
+  CHECK(t.take() == "spawn, signal 15");
   CHECK(t.has_note(Note::Kind::kNotReadyInTime));
+  CHECK(t.after(5s).take() == "signal 9");
   t.killed_by(kKill);
   CHECK(until_spawned(t) < 100ms);
   // A minute that it was not ready in is no minute up.
