@@ -34,6 +34,11 @@ void ServiceNotify::on_reload_begin(Instant now) {
   reload_began_ = now;
 }
 
+void ServiceNotify::on_busy(Instant now, Instant until) {
+  busy_until_ = until;
+  extend_at_ = until > now ? earlier(extend_at_, now + kExtendEvery) : kNever;
+}
+
 void ServiceNotify::on_status(std::string_view text) {
   FixedString<kStatusMax> line;
   while (!text.empty()) {
@@ -55,12 +60,22 @@ ServiceNotify::What ServiceNotify::due(Instant now) const {
   if (now < not_before_) return What::kNothing;
   if (wanted() != told_ || (reload_untold_ && !is_stopping_)) return What::kState;
   if (watchdog_at_ <= now) return What::kWatchdog;
+  if (extend_at_ <= now) return What::kExtension;
   return status_untold_ && now >= status_not_before_ ? What::kStatus : What::kNothing;
 }
 
 void ServiceNotify::write(std::string_view line) { SHOAL_ASSERT(datagram_.append(line) && datagram_.append("\n")); }
 
+void ServiceNotify::write_usec(std::string_view name, Duration time) {
+  char text[24];
+  const auto usec = std::chrono::duration_cast<std::chrono::microseconds>(time);
+  const auto [end, error] = std::to_chars(text, text + sizeof text, usec.count());
+  SHOAL_ASSERT(error == std::errc{} && datagram_.append(name));
+  write({text, static_cast<std::size_t>(end - text)});
+}
+
 std::string_view ServiceNotify::next(Instant now) {
+  if (now >= busy_until_) extend_at_ = kNever;
   datagram_.clear();
   sending_ = due(now);
   sending_state_ = wanted();
@@ -69,15 +84,10 @@ std::string_view ServiceNotify::next(Instant now) {
       case State::kStarting: break;
       case State::kReady: write("READY=1"); break;
       case State::kStopping: write("STOPPING=1"); break;
-      case State::kReloading: {
-        char text[40] = "MONOTONIC_USEC=";
-        const auto usec = std::chrono::duration_cast<std::chrono::microseconds>(reload_began_.time_since_epoch());
-        const auto [end, error] = std::to_chars(text + 15, text + sizeof text, usec.count());
-        SHOAL_ASSERT(error == std::errc{});
+      case State::kReloading:
         write("RELOADING=1");
-        write({text, static_cast<std::size_t>(end - text)});
+        write_usec("MONOTONIC_USEC=", reload_began_.time_since_epoch());
         break;
-      }
     }
   }
   // A state's datagram takes the status along; the watchdog's keeps to its own, which is due often.
@@ -86,6 +96,7 @@ std::string_view ServiceNotify::next(Instant now) {
     write(status_);
   }
   if (sending_ == What::kWatchdog) write("WATCHDOG=1");
+  if (sending_ == What::kExtension) write_usec("EXTEND_TIMEOUT_USEC=", std::min(busy_until_ - now, kExtensionMax));
   return datagram_;
 }
 
@@ -98,6 +109,7 @@ void ServiceNotify::on_sent(Instant now, bool done) {
   switch (sending_) {
     case What::kNothing: return;
     case What::kWatchdog: watchdog_at_ = now + *watchdog_; return;
+    case What::kExtension: extend_at_ = now + kExtendEvery; return;
     case What::kState:
       told_ = sending_state_;
       reload_untold_ = false;  // Were it untold, this was it.
@@ -109,7 +121,7 @@ void ServiceNotify::on_sent(Instant now, bool done) {
 }
 
 Instant ServiceNotify::next_deadline() const {
-  Instant next = watchdog_at_;
+  Instant next = earlier(watchdog_at_, extend_at_);
   if (status_untold_) next = earlier(next, status_not_before_);
   if (wanted() != told_ || (reload_untold_ && !is_stopping_)) next = not_before_;
   return std::max(next, not_before_);

@@ -7,6 +7,7 @@
 //   STOPPING=1    once, the last
 //   STATUS=...    with these, and by itself when it changes, kStatusGap apart
 //   WATCHDOG=1    every half of what WATCHDOG_USEC asks for
+//   EXTEND_TIMEOUT_USEC=...   every kExtendEvery during a start, reload or stop that is within shoal's own timeouts
 #pragma once
 
 #include <cstdint>
@@ -29,6 +30,9 @@ class ServiceNotify final {
   static constexpr Duration kStatusGap = 200ms;
   static constexpr Duration kRetryMin = 50ms;
   static constexpr Duration kRetryMax = 5s;
+  static constexpr Duration kExtendEvery = 1s;
+  /// An extension postpones systemd's watchdog too, so one long extension would hide a process that hangs.
+  static constexpr Duration kExtensionMax = 30s;
   static constexpr std::size_t kStatusMax = 200;
   static constexpr std::size_t kDatagramMax = kStatusMax + 100;
 
@@ -40,6 +44,8 @@ class ServiceNotify final {
   void on_reload_begin(Instant now);
   void on_reload_end() { is_reloading_ = false; }
   void on_stopping() { is_stopping_ = true; }
+  /// Keeps the manager's timeout from expiring before `until`. A time in the past ends the extensions.
+  void on_busy(Instant now, Instant until);
   /// One line; line ends in it become blanks.
   void on_status(std::string_view text);
 
@@ -52,13 +58,16 @@ class ServiceNotify final {
 
  private:
   enum class State : std::uint8_t { kStarting, kReady, kReloading, kStopping };
-  enum class What : std::uint8_t { kNothing, kState, kStatus, kWatchdog };
+  enum class What : std::uint8_t { kNothing, kState, kStatus, kWatchdog, kExtension };
   [[nodiscard]] State wanted() const;
   [[nodiscard]] What due(Instant now) const;
   void write(std::string_view line);
+  void write_usec(std::string_view name, Duration time);
 
   std::optional<Duration> watchdog_;
   Instant watchdog_at_;
+  Instant busy_until_{};
+  Instant extend_at_ = kNever;
   bool is_ready_ = false;
   bool is_reloading_ = false;
   bool reload_untold_ = false;  // Although it may be over.

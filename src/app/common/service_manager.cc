@@ -40,6 +40,12 @@ void ServiceManager::status(std::string_view text) {
   tell();
 }
 
+void ServiceManager::busy_until(Instant until) {
+  if (!notify_) return;
+  notify_->on_busy(loop_.now(), until);
+  timer_.at(notify_->next_deadline());
+}
+
 void ServiceManager::reload_begins() {
   if (!notify_) return;
   is_reloading_ = true;

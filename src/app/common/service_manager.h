@@ -23,6 +23,8 @@ class ServiceManager {
   void stopping();
   /// Nothing happens when it is empty, or the same as before.
   void status(std::string_view text);
+  /// Keeps the manager from cutting a start, reload or stop short before `until`.
+  void busy_until(Instant until);
   void reload_begins();
   /// Nothing happens when none has begun.
   void reload_ends();

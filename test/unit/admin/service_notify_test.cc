@@ -43,6 +43,20 @@ TEST_CASE("a service says that it is ready once, and that it stops once") {
   CHECK(notify.next_deadline() == kNever);
 }
 
+TEST_CASE("the manager's timeout is extended in short steps, and never beyond shoal's own") {
+  ServiceNotify notify({}, kStart);
+  notify.on_busy(kStart, kStart + 1min);
+  CHECK(told(notify, kStart).empty());
+  notify.on_busy(kStart + 900ms, kStart + 1min);
+  CHECK(notify.next_deadline() == kStart + 1s);
+  CHECK(told(notify, kStart + 1s) == "[EXTEND_TIMEOUT_USEC=30000000]");
+  CHECK(told(notify, kStart + 58s) == "[EXTEND_TIMEOUT_USEC=2000000]");
+  SUBCASE("the time is up") {}
+  SUBCASE("the work is done") { notify.on_busy(kStart + 58s, {}); }
+  CHECK(told(notify, kStart + 1min).empty());
+  CHECK(notify.next_deadline() == kNever);
+}
+
 TEST_CASE("a reload is told before its end, each in a datagram of its own, also one that is over at once") {
   ServiceNotify notify({}, kStart);
   notify.on_reload_begin(kStart);  // A part of the start.
