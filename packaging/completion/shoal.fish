@@ -214,6 +214,8 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l warm-up -r -d 'How lo
 complete -c shoal -n '__fish_seen_subcommand_from task' -l weight -r -d 'Server weight in HAProxy.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker -r -d 'Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-backlog-wait -r -d 'How long a crashed worker stays in rotation, queueing connections for its replacement.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-before -r -d 'Command that must succeed before the first start and each renewal.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-before-timeout -r -d 'Timeout of worker.before.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-dir -r -d 'Working directory of the worker and its checks.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-env -r -d 'Variables for the worker and its checks; {addr}, {port} and {fd} are substituted.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-health-action -x -a 'withdraw restart' -d 'Take an unhealthy worker out of rotation, or restart it.'

@@ -116,6 +116,8 @@ _shoal() {
         '--weight[Server weight in HAProxy.]:value:_files' \
         '--worker[Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.]:value:_files' \
         '--worker-backlog-wait[How long a crashed worker stays in rotation, queueing connections for its replacement.]:value:_files' \
+        '--worker-before[Command that must succeed before the first start and each renewal.]:value:_files' \
+        '--worker-before-timeout[Timeout of worker.before.]:value:_files' \
         '--worker-dir[Working directory of the worker and its checks.]:value:_files' \
         '--worker-env[Variables for the worker and its checks; {addr}, {port} and {fd} are substituted.]:value:_files' \
         '--worker-health-action[Take an unhealthy worker out of rotation, or restart it.]:value:(withdraw restart)' \

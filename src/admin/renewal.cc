@@ -47,6 +47,17 @@ void visit(V& v, RenewReport& x) {
   v("forwards_reload", x.forwards_reload);
   v("is_untested", x.is_untested);
   v("unapplied", x.unapplied);
+  v("limit_ms", x.limit_ms);
+  v("directory", x.directory);
+  v("inherits_directory", x.inherits_directory);
+  v("warning", x.warning);
+  v("moved_link", x.moved_link);
+  v("link_fix", x.link_fix);
+}
+
+std::string stale_directory_warning(const std::string& meant, const std::string& leads_to) {
+  return "the renewal has used the directory in which the task was started, but " + meant + " now leads to " +
+         leads_to + "; set worker.dir to " + meant + ", so that each renewal follows it";
 }
 
 RenewReport too_old_to_renew() {

@@ -82,13 +82,22 @@ struct RenewReport {
   std::optional<std::vector<std::string>> unconfirmed{};
   // In a response to kCheck, this is set if the new worker can only start on another port than the old one.
   std::optional<bool> needs_new_port{};
-  std::optional<bool> forwards_reload{};   // In a response to kCheck, this is set if kReload would keep the worker.
-  std::optional<bool> is_untested{};       // After a success, this is set if the probation has seen no request.
-  std::optional<std::string> unapplied{};  // After a reload, this says which changes are not in force, and why.
+  std::optional<bool> forwards_reload{};     // In a response to kCheck, this is set if kReload would keep the worker.
+  std::optional<bool> is_untested{};         // After a success, this is set if the probation has seen no request.
+  std::optional<std::string> unapplied{};    // After a reload, this says which changes are not in force, and why.
+  std::optional<std::int64_t> limit_ms{};    // The task's own timeouts let a running renewal last this long in all.
+  std::optional<std::string> directory{};    // The renewal has used this directory, whose path has no symlinks.
+  std::optional<bool> inherits_directory{};  // This is set unless worker.dir is an absolute path.
+  std::optional<std::string> warning{};      // This says that `directory` is probably not the one that was meant.
+  std::optional<std::string> moved_link{};   // After a failure, these two are set as in TaskStatus.
+  std::optional<std::string> link_fix{};
   // If `fix` has kLockHint, this is the length of the advice before it. Only the decoder sets this, for the command.
   std::optional<std::size_t> lock_hint_at{};
 };
 void classify_text(RenewReport& report);
+
+/// Returns the warning for a task that has inherited a directory, although `meant` now leads to another one.
+[[nodiscard]] std::string stale_directory_warning(const std::string& meant, const std::string& leads_to);
 
 /// Returns the refusal to report on behalf of a task whose version of shoal predates `shoal renew`.
 [[nodiscard]] RenewReport too_old_to_renew();

@@ -103,6 +103,10 @@ inline constexpr std::string_view kDefaultBackend = "(default)";
 ///   exited with status 3 @1700000000000
 inline constexpr std::string_view kFailureTag = "shoal_failure";
 
+/// A task has this gossip tag while worker.before delays its first worker. The value is worker.before_timeout in
+/// seconds.
+inline constexpr std::string_view kBeforeTag = "shoal_before";
+
 /// In every release, the reason of a server that is in its task.warm_up begins with these words.
 inline constexpr std::string_view kIsWarmingUp = "it is warming up";
 
@@ -112,7 +116,7 @@ inline constexpr std::string_view kTaskIsStopping = "the task is stopping";
 /// Returns true if this task tag is set by shoal rather than by the operator.
 [[nodiscard]] inline bool is_own_tag(std::string_view name) {
   return name == "role" || name == "state" || name == "shoal" || name == "wish" || name == kBackendsTag ||
-         name == kFailureTag;
+         name == kFailureTag || name == kBeforeTag;
 }
 
 [[nodiscard]] std::string to_json(const std::vector<Server>& servers);

@@ -97,6 +97,10 @@ void visit(V& v, TaskStatus& x) {
   v("by_hand", x.by_hand);
   v("etcd", x.etcd);
   v("failed_renewal", x.failed_renewal);
+  v("moved_link", x.moved_link);
+  v("link_fix", x.link_fix);
+  v("before_pid", x.before_pid);
+  v("before_up_ms", x.before_up_ms);
 }
 
 template <typename V>

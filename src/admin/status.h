@@ -83,7 +83,7 @@ struct Guess {
   bool ambiguous = false;  // True if another port of the worker could be the right one as well.
 };
 
-/// This is the consequence of TaskStatus::failed_renewal.
+/// This is the consequence of TaskStatus::failed_renewal if no symlink is to blame.
 inline constexpr const char* kRestartRunsRejected =
     "a restart would run the rejected program, unless you have replaced it";
 
@@ -107,8 +107,13 @@ struct TaskStatus {
   bool by_hand = false;         // An operator has taken it out: by `wish`, or on the sockets of its HAProxies.
   std::optional<EtcdKey> etcd;  // Where it is used.
   std::vector<Guess> guesses{};
-  // This says why the last renewal failed. It is absent if none has failed, or a later one has succeeded.
+  // This says why the last renewal failed. It is absent if none has failed, if a later one has succeeded, or if the
+  // rejected release came by a symlink that has been put back.
   std::optional<std::string> failed_renewal{};
+  std::optional<std::string> moved_link{};   // This says which symlink still leads away from the last good release.
+  std::optional<std::string> link_fix{};     // This shell command puts that link back.
+  std::optional<std::int64_t> before_pid{};  // These two are set while worker.before runs.
+  std::optional<std::int64_t> before_up_ms{};
 };
 
 /// One HAProxy of a sidecar.

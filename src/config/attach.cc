@@ -70,6 +70,10 @@ std::vector<CheckProblem> settle_attach(Config& config) {
                    "conflicts with a command (worker.command, or after --): shoal either starts a worker, or attaches "
                    "to a server that something else starts; remove one of the two"});
   }
+  if (!worker.before.empty()) {
+    out.push_back({"worker.before",
+                   "needs a worker that shoal starts; with task.attach, run the command where the server is started"});
+  }
   if (worker.ready == Ready::kNotify) {
     out.push_back({"worker.ready", "needs a worker that shoal starts; with task.attach use auto or http:/path"});
   }
@@ -78,7 +82,7 @@ std::vector<CheckProblem> settle_attach(Config& config) {
   }
   for (const char* key : {"worker.socket", "worker.ready_timeout", "worker.stop_signal", "worker.signal_scope",
                           "worker.restart", "worker.backlog_wait", "worker.on_hup", "worker.renewal",
-                          "worker.probation", "worker.log", "worker.terminal"}) {
+                          "worker.probation", "worker.log", "worker.terminal", "worker.before_timeout"}) {
     out.push_back({key, "has no effect with task.attach: shoal neither starts nor signals that server", false});
   }
   worker.ready_timeout = config.task.attach_timeout;

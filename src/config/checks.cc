@@ -61,24 +61,6 @@ std::string read_check_statuses(const Words& words, Check& out) {
   return {};
 }
 
-/// Parses a check's command. As in Docker's health checks, it may begin with CMD, or with CMD-SHELL to run in a shell.
-std::string read_check_command(Words words, Check& out) {
-  if (!words.empty() && words[0] == "CMD-SHELL") {
-    if (words.size() != 2) return "needs one string after CMD-SHELL: the command line for /bin/sh";
-    words = {"/bin/sh", "-c", words[1]};
-  } else if (!words.empty() && words[0] == "CMD") {
-    words.erase(words.begin());
-  }
-  if (std::string wrong = check_command(words); !wrong.empty()) return wrong;
-  if (std::any_of(words.begin(), words.end(), &names_fd)) return "has {fd}, but a check gets no socket; write {port}";
-  if (words.size() == 1 && words[0].find(' ') < words[0].find('/')) {
-    return "is a single string, and no shell splits it; list each argument separately, or write [\"CMD-SHELL\", " +
-           in_quotes(words[0]) + "]";
-  }
-  out.command = std::move(words);
-  return {};
-}
-
 /// CheckRules validates the checks of one service, or those of the [worker] table if `service` is null.
 class CheckRules {
  public:
@@ -148,10 +130,28 @@ class CheckRules {
 
 }  // namespace
 
+std::string read_side_command(Words words, std::string_view what, std::vector<std::string>& out) {
+  if (!words.empty() && words[0] == "CMD-SHELL") {
+    if (words.size() != 2) return "needs one string after CMD-SHELL: the command line for /bin/sh";
+    words = {"/bin/sh", "-c", words[1]};
+  } else if (!words.empty() && words[0] == "CMD") {
+    words.erase(words.begin());
+  }
+  if (std::string wrong = check_command(words); !wrong.empty()) return wrong;
+  if (std::any_of(words.begin(), words.end(), &names_fd))
+    return "has {fd}, but " + std::string(what) + " gets no socket; write {port}";
+  if (words.size() == 1 && words[0].find(' ') < words[0].find('/')) {
+    return "is a single string, and no shell splits it; list each argument separately, or write [\"CMD-SHELL\", " +
+           in_quotes(words[0]) + "]";
+  }
+  out = std::move(words);
+  return {};
+}
+
 std::string read_check(std::string_view field, const Words& words, Check& out) {
   if (field == "port") return read_check_port(words[0], out);
   if (field == "host") return read_check_host(words[0], out);
-  return field == "status" ? read_check_statuses(words, out) : read_check_command(words, out);
+  return field == "status" ? read_check_statuses(words, out) : read_side_command(words, "a check", out.command);
 }
 
 std::vector<CheckProblem> settle_checks(Config& config) {

@@ -19,6 +19,10 @@ inline constexpr std::string_view kStatusesUnit = "STATUS[-STATUS]";
 /// element. Returns an error message, or "" on success.
 [[nodiscard]] std::string read_check(std::string_view field, const Words& words, Check& out);
 
+/// Parses a command that runs beside the worker, such as a check. As in Docker's health checks, it may begin with CMD,
+/// or with CMD-SHELL to run in a shell. `what` names the command in the error message, which is "" on success.
+[[nodiscard]] std::string read_side_command(Words words, std::string_view what, std::vector<std::string>& out);
+
 struct CheckProblem {
   std::string key;  // This is the key of the offending setting.
   std::string text;

@@ -441,6 +441,8 @@ enum class SignalScope : std::uint8_t { kGroup, kLeader };
 struct Worker {
   /// argv; for a task empty only with task.attach. Its placeholders are checked; config/placeholders.h fills them in.
   std::vector<std::string> command;
+  std::vector<std::string> before;  // This command runs before the first start and each renewal. It may be empty.
+  Duration before_timeout{};
   std::string dir;               // If this is empty, the worker runs in shoal's own directory.
   std::vector<std::string> env;  // Each entry is NAME=VALUE, and each name occurs once. The values may be secrets.
   WorkerSocket socket = WorkerSocket::kPass;

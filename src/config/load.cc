@@ -488,10 +488,15 @@ class Loader {
   }
 
   void check_placeholders() {
-    for (const std::string& word : out_.config.worker.command) {
+    check_placeholders("worker.command", out_.config.worker.command);
+    check_placeholders("worker.before", out_.config.worker.before);
+  }
+
+  void check_placeholders(std::string_view key, const std::vector<std::string>& command) {
+    for (const std::string& word : command) {
       const std::string_view without = placeholder_without_service(word, out_.config.task.services);
       if (without.empty()) continue;
-      return error(*value_of("worker.command"), "has " + std::string(without) + ", and task.service has no such name");
+      return error(*value_of(key), "has " + std::string(without) + ", and task.service has no such name");
     }
   }
 

@@ -110,6 +110,12 @@ std::string set_command(const Setting&, const Words& words, const Destination& t
   return check_command(words);
 }
 
+std::string set_before(const Setting&, const Words& words, const Destination& to) {
+  to.config.worker.before.clear();
+  // An empty list lets a flag or a variable turn off the file's command.
+  return words.empty() ? "" : read_side_command(words, "this command", to.config.worker.before);
+}
+
 std::string set_variables(const Setting&, const Words& words, const Destination& to) {
   to.config.worker.env = words;
   return {};  // tidy_words() has already validated the variables.
@@ -656,6 +662,14 @@ constexpr Setting kWrittenRows[] = {
     {.key = "worker.command", .flag = "--worker", .type = Type::kCommand, .concerns = Concerns::kTask,
      .unit = "COMMAND ARGS...", .otherwise = "required without task.attach", .example = "[\"./server\", \"--fd={fd}\"]",
      .help = "Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.", .apply = &set_command},
+    {.key = "worker.before", .type = Type::kCommand, .concerns = Concerns::kTask, .unit = "JSON-ARRAY",
+     .otherwise = "none", .example = "[\"./manage.py\", \"migrate\"]",
+     .help = "Command that must succeed before the first start and each renewal.", .apply = &set_before,
+     .reload = &reload_field<&Config::worker, &Worker::before>},
+    {.key = "worker.before_timeout", .type = Type::kDuration, .concerns = Concerns::kTask, .unit = kTime,
+     .fallback = "10m", .example = "\"1h\"", .help = "Timeout of worker.before.", .least = 100 * kMs, .most = kDay,
+     .apply = &set_duration<&Config::worker, &Worker::before_timeout>,
+     .reload = &reload_field<&Config::worker, &Worker::before_timeout>},
     {.key = "worker.dir", .concerns = Concerns::kTask, .unit = "DIRECTORY", .otherwise = "shoal's own",
      .example = "\"/srv/app/current\"", .help = "Working directory of the worker and its checks.",
      .apply = &set_text<&check_file_path, &Config::worker, &Worker::dir>,

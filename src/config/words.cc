@@ -183,6 +183,10 @@ std::string words_from_text(const Setting& setting, std::string_view text, Words
     case Type::kCommand:
       if (read_command(text, words)) return {};
       words.assign(1, std::string(text));
+      if (setting.key == "worker.before") {
+        return R"(is not a JSON array of strings; write it as ["./manage.py", "migrate"], )"
+               R"(or ["CMD-SHELL", "..."] for a shell)";
+      }
       if (setting.key.starts_with("worker.") && setting.key != "worker.command") {
         return R"(is not a JSON array of strings; write it as ["./check", "{port}"], )"
                R"(or ["CMD-SHELL", "..."] for a shell)";

@@ -164,7 +164,9 @@ void LogSink::write(std::string_view line) {
   }
 }
 
-void LogSink::keep(std::size_t bytes) { kept_.emplace(bytes); }
+void LogSink::keep(std::size_t bytes) {
+  if (!kept_) kept_.emplace(bytes);  // A second call must not lose the lines that wait.
+}
 
 void LogSink::wait_in_line(std::string_view line) {
   if (!kept_ || line.size() > kept_->size() - waiting()) {

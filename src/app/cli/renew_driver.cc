@@ -27,6 +27,7 @@ using admin::RenewAction;
 using admin::RenewState;
 using RenewResult = cli::TaskRenewal::Result;
 
+constexpr Duration kRenewWaitLeast = 10min;
 constexpr Duration kRenewPollFirst = 50ms;
 constexpr Duration kRenewPollMost = 300ms;
 // Failed polls are retried for this long, which gives the member that relays our requests time to restart.
@@ -94,6 +95,7 @@ class OneRenewal {
     if (!await_spare_slot(before)) return;
     warn_of_maintenance(before, announced);
     if (watch_.casualty() || !follow_task()) return;
+    tell_directory();
     switch (task_.report.state.value()) {
       case RenewState::kRenewed: return await_rotation(before);
       case RenewState::kReloaded:
@@ -214,28 +216,46 @@ class OneRenewal {
     const RenewAction first = run_.is_reload ? RenewAction::kReload : RenewAction::kBegin;
     client_.host.say_if_interrupted("the renewal of " + task_.name +
                                     " is not cancelled, and no further task is renewed");
-    const Pace pace{time_left(), kRenewPollFirst, kRenewPollMost, kRenewSilenceMost};
-    const Result<bool> has_ended = client_.poll(pace, [&]() -> Result<bool> {
+    const auto ask = [&]() -> Result<bool> {
       const auto report = has_begun_ ? poll_task(id) : ask_about_renewal(client_, task_.name, first, id);
       if (!report.ok()) return report.error();
       task_.report = report.value();
       if (task_.report.state != RenewState::kRunning) return true;
       has_begun_ = true;
+      if (run_.timeout == Duration{})
+        limit_ = std::max<Duration>(limit_, std::chrono::milliseconds(task_.report.limit_ms.value_or(0)));
       say(task_.report.reason);
       // The task judges its own traffic too, but may be unable to ask the sidecars. Outside the probation, a planned
       // drain would look like a failure.
       if (!watch_.casualty()) watch_.set_watched(task_, task_.report.probation_ms.has_value());
       watch_.look(client_);
       return false;
-    });
+    };
+    Result<bool> has_ended = false;
+    do {  // The task's reports may raise the limit.
+      has_ended = client_.poll({time_left(), kRenewPollFirst, kRenewPollMost, kRenewSilenceMost}, ask);
+    } while (has_ended.ok() && !has_ended.value() && time_left() > Duration{});
     if (!has_ended.ok()) {
       end(RenewResult::kUnknown, "the result is not known: " + has_ended.error().message);
     } else if (!has_ended.value()) {
       end(RenewResult::kUnknown,
-          "timed out after " + config::duration_text(run_.timeout) +
+          "timed out after " + config::duration_text(limit_) +
               " (--timeout); the renewal is not cancelled, and the task's log will show its result");
     }
     return has_ended.ok() && has_ended.value();
+  }
+
+  void tell_directory() {
+    admin::RenewReport& report = task_.report;
+    if (!report.directory) return;
+    const std::string& unit = run_.unit_directory;
+    // systemd sets no $PWD, so the task cannot know that it was started through a link.
+    if (report.inherits_directory && !report.warning && !unit.empty() && unit != *report.directory &&
+        !report.directory->starts_with(unit + "/")) {
+      report.warning = admin::stale_directory_warning("the unit's WorkingDirectory", unit);
+    }
+    if (report.state == RenewState::kRenewed) say("the new worker runs in " + *report.directory);
+    if (report.warning) client_.host.print_problem(plain_text("warning: " + task_.name + ": " + *report.warning));
   }
 
   /// After a casualty, this also asks the task to go back to its old worker.
@@ -299,7 +319,7 @@ class OneRenewal {
     task_.report.reason = std::move(reason);
   }
 
-  [[nodiscard]] Duration time_left() const { return deadline_ - client_.host.now(); }
+  [[nodiscard]] Duration time_left() const { return began_at_ + limit_ - client_.host.now(); }
 
   void say(const std::string& step) {
     if (client_.format.json || std::exchange(last_step_, step) == step) return;
@@ -310,7 +330,8 @@ class OneRenewal {
   const RenewRun& run_;
   RenewWatch& watch_;
   cli::TaskRenewal& task_;
-  const Instant deadline_ = client_.host.now() + run_.timeout;
+  const Instant began_at_ = client_.host.now();
+  Duration limit_ = run_.timeout > Duration{} ? run_.timeout : kRenewWaitLeast;
   std::string last_step_;
   Instant renewed_at_{};
   bool has_begun_ = false;

@@ -13,13 +13,17 @@
 namespace shoal::app {
 
 struct RenewRun {
-  Duration timeout{};  // The timeout applies to each task separately.
+  // The timeout applies to each task separately. If it is zero, the command waits as long as the task's own timeouts
+  // allow, and at least ten minutes.
+  Duration timeout{};
   // `are_named` is true if the user listed the tasks by name. A stopping task then counts as a failure instead of being
   // skipped.
   bool are_named = false;
   bool is_reload = false;
   // The command watches a task for this long if the task's version of shoal has no probation of its own.
   Duration probation{};
+  // When systemd runs a reload, this is where the unit's WorkingDirectory leads now. Otherwise it is empty.
+  std::string unit_directory{};
 };
 
 /// Prints a line for each step, unless the format is JSON.

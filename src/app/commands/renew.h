@@ -22,9 +22,11 @@
 #include "cli/command_line.h"
 #include "cli/flag_values.h"
 #include "config/limits.h"
+#include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/input_file.h"
 #include "reactor/process/process_info.h"
+#include "reactor/system.h"
 
 namespace shoal::app::renew_command {
 
@@ -41,7 +43,8 @@ inline constexpr std::string_view kHelp =
     "Flags:\n"
     "  --backend BACKEND         Renew the tasks of this backend, except those of a version on standby.\n"
     "  --tag NAME=VALUE          Renew the tasks that have this tag. Repeatable: all must match.\n"
-    "  --timeout TIME            Stop waiting for a task after this time. Default: 10m\n\n";
+    "  --timeout TIME            Stop waiting for a task after this time. Default: as long as the task's\n"
+    "                            own timeouts allow, and at least 10m\n\n";
 
 inline constexpr std::string_view kDetails =
     "Choosing tasks:\n"
@@ -63,7 +66,7 @@ struct Options {
   std::vector<std::string> names;
   std::vector<std::string> tags;
   std::string backend;
-  Duration timeout = 10min;
+  Duration timeout{};
   std::uint32_t reload_pid = 0;
 };
 
@@ -114,6 +117,9 @@ inline int run(const Options& options, CommandContext& context) {
   if (how.is_reload) {
     const auto pid = static_cast<pid_t>(options.reload_pid);
     how.probation = kProbationOfOlderTasks;
+    // systemd runs this command in the unit's WorkingDirectory, which is the root unless the unit names another one.
+    if (reactor::environment_variable("MAINPID") == std::to_string(pid)) how.unit_directory = reactor::real_path(".");
+    if (how.unit_directory.size() < 2) how.unit_directory.clear();
     SystemHost host;
     const config::Loaded no_settings;
     Client client(host, no_settings, context.format());

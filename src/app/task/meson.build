@@ -1,6 +1,7 @@
 # Builds the library that implements `shoal task`.
 app_task_sources = files(
   'announcements.cc',
+  'before_gate.cc',
   'etcd_keys.cc',
   'etcd_registrar.cc',
   'failure_trace.cc',
@@ -18,7 +19,9 @@ app_task_sources = files(
   'task_services.cc',
   'task_statements.cc',
   'task_view.cc',
+  'time_limits.cc',
   'trial_check.cc',
+  'worker_releases.cc',
   'worker_settings.cc',
   'worker_setup.cc',
 )

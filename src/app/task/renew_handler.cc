@@ -69,10 +69,7 @@ admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std:
   using admin::RenewState;
   for (Request& known : requests_) {
     if (known.id != request.id || request.action == RenewAction::kCheck) continue;
-    if (request.action == RenewAction::kUndo && !known.is_withdrawn) {
-      known.is_withdrawn = task_.withdraw(known.generation);
-      if (!known.is_withdrawn) task_.undo(known.generation);
-    }
+    if (request.action == RenewAction::kUndo && !known.is_withdrawn) take_back(known);
     return report_on(known);
   }
   if (request.action == RenewAction::kPoll || request.action == RenewAction::kUndo) return {RenewState::kForgotten};
@@ -93,6 +90,16 @@ admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std:
   return report_on(requests_.back());
 }
 
+void RenewHandler::take_back(Request& request) {
+  if (request.run != 0) {
+    request.is_withdrawn = task_.before.is_pending(request.run);
+    if (request.is_withdrawn) task_.before.withdraw(request.run);
+    return;
+  }
+  request.is_withdrawn = task_.withdraw(request.generation);
+  if (!request.is_withdrawn) task_.undo(request.generation);
+}
+
 RenewHandler::Request RenewHandler::begin(const admin::RenewRequest& request, std::string_view from) {
   const bool is_reload = request.action == admin::RenewAction::kReload;
   const bool renews = !config_.task.attach && !(is_reload && config_.worker.forwards_hup_by_choice);
@@ -103,7 +110,9 @@ RenewHandler::Request RenewHandler::begin(const admin::RenewRequest& request, st
   }
   if (renews) {
     log_.info("an operator wants a new worker", {{"asked_by", from}});
-    out.generation = task_.request();
+    task_.limits.on_renewal_request(task_.now());
+    out.run = task_.before.request(is_reload ? BeforeGate::Asker::kReload : BeforeGate::Asker::kCommand);
+    if (out.run == 0) out.generation = task_.request();
   } else if (!config_.task.attach) {
     task_.forward_hup();
   }
@@ -117,7 +126,10 @@ admin::RenewReport RenewHandler::report_on(const Request& request) const {
             .old_worker_serves = true,
             .is_undone = true};
   }
-  admin::RenewReport report = report_on(request.generation);
+  admin::RenewReport report = request.run != 0 ? report_on_run(request.run) : report_on(request.generation);
+  if (report.state == admin::RenewState::kRunning) report.limit_ms = to_ms(renewal_limit(config_));
+  if (report.state == admin::RenewState::kReloaded && !config_.worker.before.empty())
+    report.reason += "; worker.before has not run, because only a renewal runs it";
   if (report.state != admin::RenewState::kRunning && !request.unapplied.empty())
     report.unapplied = (report.unapplied ? *report.unapplied + "; " : "") + request.unapplied;
   return report;
@@ -144,6 +156,21 @@ admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
   return report;
 }
 
+admin::RenewReport RenewHandler::report_on_run(std::uint32_t run) const {
+  for (const Ended& ended : ended_) {
+    if (ended.run == run) return ended.report;
+  }
+  if (task_.is_stopping()) return {admin::RenewState::kFailed, std::string(admin::kTaskIsStopping)};
+  if (!task_.before.is_pending(run)) return {admin::RenewState::kForgotten};
+  admin::RenewReport report{admin::RenewState::kRunning, "running worker.before"};
+  if (!task_.before.is_running(run) && !task_.before.is_due()) {
+    report.reason = task_.before.command().is_running() ? "waiting for an earlier run of worker.before"
+                                                        : renewal_step_text(task::RenewalStage::kQueued);
+  }
+  if (task_.crashes() > 0) report.crashes = task_.crashes();
+  return report;
+}
+
 admin::RenewReport RenewHandler::with_way_back(const Ended& ended) const {
   const PortWitness& witness = task_.witness;
   admin::RenewReport report = ended.report;
@@ -152,6 +179,29 @@ admin::RenewReport RenewHandler::with_way_back(const Ended& ended) const {
   if (witness.awaits_confirmation()) return {admin::RenewState::kRunning, "going back to the old worker"};
   report.unconfirmed = witness.unconfirmed();
   return report;
+}
+
+void RenewHandler::on_before_passed(std::uint32_t run, std::uint32_t generation) {
+  for (Request& request : requests_) {
+    if (request.run != run) continue;
+    request.run = 0;
+    request.generation = generation;
+  }
+}
+
+void RenewHandler::on_before_failed(std::uint32_t run, const BeforeCommand::Result& result, bool old_serves) {
+  if (ended_.size() == kRenewReportsKept) ended_.erase(ended_.begin());
+  ended_.push_back({0, {admin::RenewState::kFailed, result.failure, result.fix, old_serves, {}, result.output}, run});
+  reject(ended_.back());
+}
+
+void RenewHandler::reject(Ended& ended) {
+  admin::RenewReport& report = ended.report;
+  const std::string keys = task_.settings.on_rejected(report.reason);
+  if (!keys.empty())
+    report.unapplied = "the task has gone back to its previous " + keys + "; only a reload tries the new values again";
+  task_.releases.on_rejected(ended.generation, !keys.empty());
+  task_.releases.describe(report);
 }
 
 void RenewHandler::on_ended(const task::RenewalProgress& progress, const status::WorkerTrouble& trouble) {
@@ -168,6 +218,8 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
       log_.info("no request has tested the new worker", {{"generation", progress.generation}});
     }
     task_.settings.on_passed();
+    task_.releases.on_passed();
+    task_.releases.describe(report);
     return;
   }
   report.state = admin::RenewState::kFailed;
@@ -178,8 +230,7 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   if (!trouble.seen.empty()) report.reason.append(fails_requests ? ": it " : ": ").append(trouble.seen);
   report.fix = trouble.fix;
   if (progress.fault == task::RenewalFault::kUndone) report.is_undone = true;
-  if (const std::string keys = task_.settings.on_rejected(report.reason); !keys.empty())
-    report.unapplied = "the task has gone back to its previous " + keys + "; only a reload tries the new values again";
+  reject(ended_.back());
   // Without an old worker to go back to, the supervisor has logged nothing.
   if (fails_requests && !progress.old_serves) {
     log_.error("the new worker has failed its probation, and no old worker is left",

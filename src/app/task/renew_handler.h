@@ -11,7 +11,10 @@
 
 #include "admin/renewal.h"
 #include "app/control/renew_api.h"
+#include "app/task/before_gate.h"
 #include "app/task/port_witness.h"
+#include "app/task/time_limits.h"
+#include "app/task/worker_releases.h"
 #include "app/task/worker_settings.h"
 #include "base/log.h"
 #include "config/config.h"
@@ -45,6 +48,10 @@ class RenewHandler {
     /// Returns the port that is announced for this service.
     std::function<std::uint16_t(std::size_t service)> port;
     std::function<admin::LastOutput()> last_output;
+    BeforeGate& before;
+    WorkerReleases& releases;
+    TimeLimits& limits;
+    std::function<Instant()> now;
   };
 
   /// All references must outlive this object.
@@ -53,6 +60,9 @@ class RenewHandler {
   /// Records the result of a renewal. `trouble` holds further details of a failure, and may be empty. Call this before
   /// starting another worker, because a failure report quotes the newest worker's output.
   void on_ended(const task::RenewalProgress& progress, const status::WorkerTrouble& trouble);
+  /// These two record the result of a run of worker.before. See BeforeGate::Handler.
+  void on_before_passed(std::uint32_t run, std::uint32_t generation);
+  void on_before_failed(std::uint32_t run, const BeforeCommand::Result& result, bool old_serves);
 
  private:
   struct Request {
@@ -60,16 +70,22 @@ class RenewHandler {
     std::uint32_t generation = 0;  // This is 0 if the request only reloaded settings and needed no new worker.
     std::string unapplied{};       // See admin::RenewReport::unapplied.
     bool is_withdrawn = false;
+    std::uint32_t run =
+        0;  // The request gets its generation when this run of worker.before succeeds, and this is 0 then.
   };
   struct Ended {
     std::uint32_t generation = 0;
     admin::RenewReport report;
+    std::uint32_t run = 0;  // This is set, instead of `generation`, if worker.before has failed.
   };
 
   [[nodiscard]] admin::RenewReport answer(const admin::RenewRequest& request, std::string_view from);
   [[nodiscard]] Request begin(const admin::RenewRequest& request, std::string_view from);
   [[nodiscard]] admin::RenewReport report_on(const Request& request) const;
   [[nodiscard]] admin::RenewReport report_on(std::uint32_t generation) const;
+  [[nodiscard]] admin::RenewReport report_on_run(std::uint32_t run) const;
+  void take_back(Request& request);
+  void reject(Ended& ended);
   /// Adds how far the HAProxies have followed the task back to its old worker.
   [[nodiscard]] admin::RenewReport with_way_back(const Ended& ended) const;
 

@@ -16,6 +16,7 @@
 #include "app/gossip/gossip_driver.h"
 #include "app/task/announcements.h"
 #include "app/task/backends_tag.h"
+#include "app/task/before_gate.h"
 #include "app/task/etcd_keys.h"
 #include "app/task/failure_trace.h"
 #include "app/task/renew_handler.h"
@@ -25,6 +26,8 @@
 #include "app/task/task_services.h"
 #include "app/task/task_statements.h"
 #include "app/task/task_view.h"
+#include "app/task/time_limits.h"
+#include "app/task/worker_releases.h"
 #include "app/task/worker_settings.h"
 #include "app/task/worker_setup.h"
 #include "config/exit_codes.h"
@@ -106,6 +109,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     loop_.run();
     reactor::ignore_signals(kTaskSignals);
     workers_->end_all();
+    before_.finish();
     control_.close();
     rpc_.reset();
     etcd_.close();
@@ -136,9 +140,39 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                                  {"pool", backend.pool},
                                  {"service", config_.task.services[backend.service].name}});
     }
+    const bool runs_before = before_.start();
     gossip_.start(tags(admin::TaskState::kStarting));
     etcd_.start(gossip_.operator_tags());
+    runs_before ? limits_.on_start_step(loop_.now(), config_.worker.before_timeout) : start_worker();
+  }
+
+  void start_worker() {
+    limits_.on_start_step(loop_.now(), config_.worker.ready_timeout);
     drive_supervisor([this](Instant now) { supervisor_.start(now, supervisor_out_); });
+  }
+
+  BeforeGate::Handler before_handler() {
+    return {.advertised = [this] { return gossip_.advertise().addr; },
+            .on_first_ended =
+                [this](int exit_code) {
+                  gossip_.set_tags(tags(state_tag_));
+                  if (exit_code == 0) return start_worker();
+                  drive_supervisor([&](Instant now) { supervisor_.cancel_start(now, exit_code, supervisor_out_); });
+                },
+            .on_passed =
+                [this](std::uint32_t run, std::uint32_t ticket) {
+                  renew_handler_.on_before_passed(run, ticket);
+                  step_renewal();
+                },
+            .on_failed =
+                [this](std::uint32_t run, const BeforeCommand::Result& result) {
+                  renew_handler_.on_before_failed(run, result, supervisor_.has_ready_worker());
+                },
+            .on_stopped = [this] { exit_if_done(); }};
+  }
+
+  void exit_if_done() {
+    if (supervisor_.state() == task::Supervisor::State::kDone && !before_.command().is_running()) loop_.stop();
   }
 
   /// The own tags in this state, with the operator's wish.
@@ -153,6 +187,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       add_optional_tag(all, admin::kBackendsTag, backends_tag_of(config_.task));
     if (crashes_ > 0) add_optional_tag(all, share::kCrashesTag, std::to_string(crashes_));
     add_optional_tag(all, admin::kFailureTag, failure_trace_.tag());
+    if (before_.delays_start())
+      add_optional_tag(all, admin::kBeforeTag, std::to_string(to_ms(config_.worker.before_timeout) / 1000));
     return all;
   }
 
@@ -280,6 +316,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         service_manager_.reload_begins();  // Ends in `settle`.
         reread(config_.worker.on_hup == config::OnHup::kRenew);
         if (config_.worker.on_hup != config::OnHup::kRenew) return forward(SIGHUP);
+        limits_.on_renewal_request(loop_.now());
+        if (before_.request(BeforeGate::Asker::kSighup) != 0) return;
         return drive_supervisor([this](Instant) { renewal_.on_sighup(supervisor_out_); });
       default: return forward(signal);
     }
@@ -292,6 +330,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   void forward(int signal) {
+    if (signal == SIGHUP && !config_.worker.before.empty()) {
+      log_.warn("SIGHUP goes to the worker, so worker.before does not run",
+                {{"fix", "for a new release, run `shoal renew`, or set worker.on_hup = \"renew\""}});
+    }
     drive_supervisor([&](Instant now) { supervisor_.on_forward_signal(now, signal, supervisor_out_); });
   }
 
@@ -307,6 +349,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   void on_worker_ready(std::uint32_t generation, task::ReadyBy by) override {
     log_.info("worker accepts", {{"by", task::to_text(by)}, {"generation", generation}});
+    releases_.on_worker_ready(generation);
     drive_supervisor([&](Instant) { renewal_.on_worker_ready(generation, supervisor_out_); });
     if (statements_.is_stopped(0)) on_stopped_or_continued();  // Right after it accepted.
   }
@@ -328,6 +371,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     }
   }
   [[nodiscard]] std::string_view worker_fault() const {
+    if (before_.delays_start()) return "worker.before is running";
     if (statements_.is_stopped(0)) return workers_->why_stopped();
     return supervisor_.has_ready_worker() ? services_.worker_fault() : workers_->why_not_ready();
   }
@@ -390,6 +434,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     while (!effects_.empty()) carry_out(effects_.pop());
     statements_.say_if_worker_changed();
     carrying_out_ = false;
+    before_.follow();
     tell_state();
   }
 
@@ -397,8 +442,11 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void end_renewal_without_result() {
     const std::uint32_t generation = worker_settings_.on_trial();
     if (generation == 0 || renewal_.is_new(generation) || supervisor_.is_stopping()) return;
-    if (generation == supervisor_.generation()) return worker_settings_.on_passed();
-    worker_settings_.on_rejected("the new worker did not become ready");
+    if (generation == supervisor_.generation()) {
+      releases_.on_passed();
+      return worker_settings_.on_passed();
+    }
+    releases_.on_rejected(generation, !worker_settings_.on_rejected("the new worker did not become ready").empty());
   }
 
   /// A stopped worker would never finish the requests that are about to be waited for.
@@ -424,7 +472,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void carry_out(const task::SupervisorEffect& effect) {
     if (failure_trace_.on_effect(effect)) gossip_.set_tags(tags(state_tag_));
     if (const auto* spawn = std::get_if<task::SpawnWorker>(&effect)) {
-      worker_settings_.on_start(spawn->generation, renewal_.is_new(spawn->generation));
+      workers_->set_launch(before_.on_spawn(spawn->generation));
       workers_->start(spawn->generation, services_.sockets(), gossip_.advertise().addr,
                       renewal_.renewer().needs_own_port(spawn->generation));
     } else if (std::holds_alternative<task::CloseListener>(effect)) {
@@ -434,6 +482,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       workers_->signal(signal->generation, signal->signal, signal->whole_group);
     } else if (std::holds_alternative<task::AnnounceReady>(effect)) {
       service_manager_.ready();
+      limits_.on_ready();
       statements_.say_all();
     } else if (std::holds_alternative<task::SayUnready>(effect)) {
       announcements_.set_unready();
@@ -450,7 +499,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       failure_trace_.leave();
     } else if (const auto* exit = std::get_if<task::Exit>(&effect)) {
       exit_code_ = exit->code;
-      loop_.stop();
+      exit_if_done();
     } else if (const auto* note = std::get_if<task::Note>(&effect)) {
       on_note(*note);
     }
@@ -512,7 +561,11 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                 },
             .forward_hup = [this] { forward(SIGHUP); },
             .port = [this](std::size_t service) { return services_.port(service); },
-            .last_output = [this] { return workers_->last_output(); }};
+            .last_output = [this] { return workers_->last_output(); },
+            .before = before_,
+            .releases = releases_,
+            .limits = limits_,
+            .now = [this] { return loop_.now(); }};
   }
 
   void step_renewal() {
@@ -524,8 +577,13 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             [this]() -> const status::WorkerTrouble& { return workers_->trouble(); }};
   }
 
+  [[nodiscard]] task::Supervisor::State shown_state() const {
+    const bool is_starting = before_.delays_start() && !supervisor_.is_stopping();
+    return is_starting ? task::Supervisor::State::kStarting : renewal_.shown_state();
+  }
+
   [[nodiscard]] status::TaskCondition view_facts() const {
-    return {status::worker_phase_of(renewal_.shown_state(), workers_->any_runs()),
+    return {status::worker_phase_of(shown_state(), workers_->any_runs()),
             stop_requested_,
             etcd_.registered(),
             etcd_.trouble(),
@@ -534,18 +592,23 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             wish_ != announce::Wish::kNone,
             drain_.drains_cut(),
             drain_.requests_cut(),
-            gossip_.name()};
+            gossip_.name(),
+            before_.command().is_running()};
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {
-    out.state = status::task_state_of(renewal_.shown_state());
+    out.state = status::task_state_of(shown_state());
     workers_->fill_status(now, supervisor_.generation(), supervisor_.has_ready_worker(), out);
     for (admin::WorkerRow& row : out.workers) {
       // The old worker may yet take over again, and a rejected one ends although it is the newer.
       if (row.generation == supervisor_.former()) row.state = supervisor_.has_fallback() ? "running" : "ending";
     }
     out.restarts = supervisor_.restarts();
-    if (!worker_settings_.failure().empty()) out.failed_renewal = worker_settings_.failure();
+    releases_.describe(worker_settings_.failure(), out);
+    if (before_.command().pid() != 0) {
+      out.before_pid = before_.command().pid();
+      out.before_up_ms = to_ms(now - before_.command().started_at());
+    }
     out.wish = announce::to_text(wish_);
     const std::vector<admin::EtcdKey> keys = etcd_.status();
     for (const config::TaskBackend& backend : backends_of(config_.task)) {
@@ -597,7 +660,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   /// At the end of each turn: gives the supervisor what the turn has brought.
   void settle() {
     service_manager_.status(view_.take_line());
-    if (!supervisor_.is_renewing() && !renewal_.renewer().is_renewing()) service_manager_.reload_ends();
+    const bool is_renewing = supervisor_.is_renewing() || renewal_.renewer().is_renewing() || before_.is_busy();
+    if (!is_renewing) service_manager_.reload_ends();
+    service_manager_.busy_until(limits_.busy_until(is_renewing));
     const HealthNews news = std::exchange(health_news_, {});
     if (news.generation != 0 && news.generation == supervisor_.generation()) {
       drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
@@ -682,6 +747,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskDeparture departure_{parts_, statements_, drain_};
   TaskRenewal renewal_{parts_, drain_, {control_.queries(), gossip_}, [this] { step_renewal(); }};
   WorkerSettings worker_settings_{settings_, log_};
+  WorkerReleases releases_{config_, log_};
+  BeforeGate before_{parts_, process_log_, renewal_, worker_settings_, releases_, before_handler()};
+  TimeLimits limits_{config_, supervisor_};
   RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.

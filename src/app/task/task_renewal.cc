@@ -149,10 +149,14 @@ void TaskRenewal::on_sighup(task::SupervisorOutbox& out) {
   const bool has_probation = task_.config.worker.probation > Duration{};
   if (!has_probation && task_.services.first().is_passed() && way() != task::RenewalWay::kStopFirst)
     return task_.supervisor.renew(task_.loop.now(), out);
-  // Without a sidecar, whoever uses the worker would not learn of a new port.
-  keeps_port_ = task_.announcements.sidecars_here() == 0;
-  may_have_company_ = true;
+  note_sighup();
   static_cast<void>(renewer_.request());
+}
+
+void TaskRenewal::note_sighup() {
+  // Without a sidecar, whoever uses the worker would not learn of a new port.
+  keeps_port_ = task_.announcements.sidecars_here() == 0 || task_.config.worker.probation == Duration{};
+  may_have_company_ = true;
 }
 
 bool TaskRenewal::withdraw(std::uint32_t ticket) {

@@ -31,6 +31,8 @@ class TaskRenewal {
   [[nodiscard]] task::Renewer& renewer() { return renewer_; }
   void step(task::SupervisorOutbox& out);
   void on_sighup(task::SupervisorOutbox& out);
+  /// Call this before a request to the renewer that comes from SIGHUP.
+  void note_sighup();
   /// Call this before a service manager's reload requests a renewal. Such a reload may reach many tasks at once.
   void on_reload() { may_have_company_ = true; }
   /// Takes back a request for a renewal, and returns true, if that renewal has not begun.

@@ -1,5 +1,5 @@
 # Builds the library that manages the worker's processes, sockets, output and probes.
-app_worker_sources = files('attached_server.cc', 'check_command.cc',
+app_worker_sources = files('attached_server.cc', 'before_command.cc', 'check_command.cc',
   'port_finder.cc', 'ready_probe.cc', 'service_ports.cc', 'service_socket.cc', 'stop_watch.cc', 'worker_inspection.cc',
   'worker_notify.cc', 'worker_output.cc', 'worker_probe.cc', 'worker_processes.cc', 'worker_requests.cc',
   'port_scan.cc', 'port_watch.cc', 'worker_watch.cc')

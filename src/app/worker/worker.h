@@ -54,6 +54,8 @@ class Worker {
 
   /// On failure, the error message is complete and ready to be logged.
   [[nodiscard]] virtual Result<void> open() { return {}; }
+  /// Sets the command, the directory and the variables for the next start(), including its second attempt.
+  virtual void set_launch(const config::Worker& /*launch*/) {}
   /// Starts a generation, and probes it until it is ready. `own_port` requests a new socket instead of one shared with
   /// the previous generation (see ServicePorts::prepare).
   virtual void start(std::uint32_t generation, ServicePorts& ports, IpAddress advertised, bool own_port) = 0;

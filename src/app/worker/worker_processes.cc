@@ -101,7 +101,7 @@ reactor::SpawnOptions WorkerProcesses::spawn_options(const GenerationPorts& port
   }
   const config::PlaceholderValues values{addr.view(), new_checks_.services};
   around.notify_socket = unused_notify_socket();
-  for (const std::string& word : config_.worker.command) {
+  for (const std::string& word : launch_.command) {
     options.argv.push_back(config::fill_placeholders(word, values));
   }
   around.socket_is_passed = ports.given.front().is_passed();
@@ -144,9 +144,9 @@ void WorkerProcesses::report_no_start(const status::WorkerTrouble& trouble, int 
 int WorkerProcesses::spawn(std::uint32_t generation) {
   const WorkerOutput::Ends output = output_.open();
   new_checks_.directory.clear();
-  new_checks_.variables = config_.worker.env;
-  if (!config_.worker.dir.empty()) {
-    const Result<std::string> directory = reactor::resolve_directory(config_.worker.dir);
+  new_checks_.variables = launch_.env;
+  if (!launch_.dir.empty()) {
+    const Result<std::string> directory = reactor::resolve_directory(launch_.dir);
     if (!directory.ok()) {
       const int code = reactor::exec_exit_code(directory.error());
       report_no_start({"worker.dir: " + directory.error().message,

@@ -52,6 +52,7 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
 
   /// The notify socket.
   [[nodiscard]] Result<void> open() override;
+  void set_launch(const config::Worker& launch) override { launch_ = launch; }
   /// The worker gets its listeners, where they are passed, as descriptors 3, 4, ... Command line and environment are
   /// made anew each time. One at a time is watched: the last that was started.
   void start(std::uint32_t generation, ServicePorts& ports, IpAddress advertised, bool own_port) override;
@@ -142,6 +143,7 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
 
   reactor::Loop& loop_;
   const config::Config& config_;
+  config::Worker launch_;  // See Worker::set_launch.
   Log& log_;
   WorkerHandler& handler_;
   reactor::Reaper reaper_;

@@ -1,6 +1,7 @@
 #include "cli/deploy/deploy_tasks.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "base/words.h"
 #include "cli/control_text.h"
@@ -42,6 +43,8 @@ class TaskMerger {
     task.version = value_of(tag_.tag.view());
     task.has_new_tag = task.version == tag_.value.view();
     task.failure = value_of(admin::kFailureTag);
+    const std::string_view before = value_of(admin::kBeforeTag);
+    std::from_chars(before.data(), before.data() + before.size(), task.before_limit_s);
     task.crashes = value_of(share::kCrashesTag);
     task.has_share = rule_.wanted(rule_.side_of(value_of)) > 0 && value_of("wish").empty();
     return &task;

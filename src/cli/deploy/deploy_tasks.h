@@ -29,6 +29,7 @@ struct DeployTask {
   std::set<std::string> served_backends;  // In these backends the task is in rotation or is a backup.
   std::string failure;                    // This says why the worker failed (admin::kFailureTag), or is empty.
   std::string crashes;                    // This counts the worker's restarts after a crash (share::kCrashesTag).
+  std::uint32_t before_limit_s = 0;       // While the task runs worker.before, this is its timeout (admin::kBeforeTag).
   bool is_member = false;
   bool runs = false;
   bool has_new_tag = false;

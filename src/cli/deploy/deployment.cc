@@ -254,10 +254,12 @@ DeployStep Deployment::await_tasks() {
   }
   if (const std::string why = find_failed_requests(); !why.empty()) return was_serving_ ? switch_back(why) : fail(why);
   if (auto step = await_sidecars()) return *std::move(step);
-  const std::string missing = why_not_ready();
+  std::string missing = why_not_ready();
   if (has_held(missing.empty(), command_runs_ ? kForegroundTime : kStandbyTime)) return switch_over();
   if (missing.empty()) return {};
-  if (now_ - entered_at_ >= options_.longest_wait()) {
+  if (const std::string names = follow_before_commands(); !names.empty())
+    missing += "; worker.before is running in " + names;
+  if (now_ - std::max(entered_at_, before_seen_at_) >= options_.longest_wait()) {
     keeps_healthy_ = true;
     return fail_to_start("timed out after " + config::duration_text(options_.longest_wait()) +
                          " (--timeout): " + missing + (command_runs_ ? "; the command has not ended" : ""));
@@ -265,6 +267,18 @@ DeployStep Deployment::await_tasks() {
   const bool is_about_to_fail = watch_ && !watch_->mistake().empty();
   if (!is_about_to_fail && now_ - told_at_ >= kDeployProgressEvery) tell("wait", missing);
   return {};
+}
+
+/// Returns the names of the new tasks that run worker.before. The default timeout begins when they have finished.
+std::string Deployment::follow_before_commands() {
+  std::vector<std::string> names;
+  for (const DeployTask& task : tasks_) {
+    if (!task.is_viable() || task.before_limit_s == 0) continue;
+    names.push_back(task.name);
+    const Duration limit = options_.longest_wait() + std::chrono::seconds(task.before_limit_s);
+    if (options_.timeout == Duration{} && now_ - entered_at_ < limit) before_seen_at_ = now_;
+  }
+  return first_few_text(names);
 }
 
 /// An earlier run may have made the switch, in which case the requests must return to the old version.

@@ -126,6 +126,7 @@ class Deployment {
   DeployStep begin();
   DeployStep start_tasks();
   DeployStep await_tasks();
+  std::string follow_before_commands();
   DeployStep after_switch();
   DeployStep after_rollout();
   DeployStep confirm();
@@ -192,6 +193,7 @@ class Deployment {
 
   Phase phase_ = Phase::kBeginning;
   Instant entered_at_{};
+  Instant before_seen_at_{};  // A new task was last seen running worker.before at this time.
   Streak held_;
   Instant told_at_{};
   Duration retry_pause_{};

@@ -30,6 +30,10 @@ std::string renewals_json(const std::vector<TaskRenewal>& tasks) {
     json.text("fix", task.report.fix);
     if (task.report.is_untested) json.boolean("untested", true);
     if (task.report.unapplied) json.text("unapplied", *task.report.unapplied);
+    if (task.report.directory) json.text("directory", *task.report.directory);
+    if (task.report.warning) json.text("warning", *task.report.warning);
+    if (task.report.moved_link) json.text("moved_link", *task.report.moved_link);
+    if (task.report.link_fix) json.text("link_fix", *task.report.link_fix);
     if (task.result == RenewResult::kFailed) {
       json.boolean("old_worker_serves", task.report.old_worker_serves);
       if (task.report.unconfirmed) {
@@ -75,6 +79,11 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
   tell_worker_output(report.output, lines);
   if (!report.fix.empty()) lines.push_back("fix: " + report.fix);
   if (task.result != RenewResult::kFailed) return;
+  if (report.directory) lines.push_back(task.name + ": the renewal used the directory " + *report.directory);
+  if (report.moved_link && report.link_fix) {
+    lines.push_back(task.name + ": " + *report.moved_link);
+    lines.push_back("put the link back: " + *report.link_fix);
+  }
   if (report.unapplied) lines.push_back(task.name + ": " + *report.unapplied);
   if (report.unconfirmed) {
     lines.push_back(task.name + ": the task has gone back to the old worker, but not every HAProxy has followed");

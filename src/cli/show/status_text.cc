@@ -99,9 +99,15 @@ void add_task(const admin::TaskStatus& t, Rows& rows) {
                                   age_text(worker.up_ms) + ", generation " + number(worker.generation)});
   if (t.workers.empty())
     rows.push_back({"worker", t.attached.empty() ? "none" : "attached, " + plain_text(t.attached)});
+  if (t.before_pid) {
+    rows.push_back({"worker.before", "process " + std::to_string(*t.before_pid) + ", running, up " +
+                                         age_text(t.before_up_ms.value_or(0))});
+  }
   if (t.restarts > 0) rows.push_back({"restarts", number(t.restarts)});
   if (t.failed_renewal) {
-    rows.push_back({"last renewal", "failed: " + plain_text(*t.failed_renewal) + "; " + admin::kRestartRunsRejected});
+    rows.push_back({"last renewal", "failed: " + plain_text(*t.failed_renewal) + "; " +
+                                        plain_text(t.moved_link.value_or(admin::kRestartRunsRejected))});
+    if (t.link_fix) rows.push_back({"put the link back", plain_text(*t.link_fix)});
   }
   for (const admin::Guess& guess : t.guesses) {
     rows.push_back({guess.ambiguous ? "doubtful guess" : "guess", plain_text(guess.seen)});

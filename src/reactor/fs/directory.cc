@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <climits>
 #include <cstdlib>
 #include <cstring>
 
@@ -88,6 +89,16 @@ std::string real_path(const std::string& path) {
   std::string out(real);
   std::free(real);
   return out;
+}
+
+std::string link_target(const std::string& path) {
+  if (may_stall(path)) {
+    const Result<std::string> found = call_guarded(path, [&path] { return link_target(path); });
+    return found.ok() ? found.value() : std::string();
+  }
+  char text[PATH_MAX];
+  const ssize_t size = ::readlink(path.c_str(), text, sizeof text);
+  return size > 0 ? std::string(text, static_cast<std::size_t>(size)) : std::string();
 }
 
 }  // namespace shoal::reactor

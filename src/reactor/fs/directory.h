@@ -26,5 +26,7 @@ void remove_file(const std::string& path);
 [[nodiscard]] bool is_same_file(const std::string& one, const std::string& other);
 /// Returns the absolute path with symlinks resolved, or `path` unchanged on failure.
 [[nodiscard]] std::string real_path(const std::string& path);
+/// Returns the text of a symlink, or an empty string if `path` is no symlink or cannot be read.
+[[nodiscard]] std::string link_target(const std::string& path);
 
 }  // namespace shoal::reactor

@@ -39,6 +39,7 @@ std::vector<LeftBehind> left_behind_by(pid_t leader, bool any) {
   for (int scans = 0; scans < kScansMax && some_ended && out.empty(); ++scans) {
     some_ended = false;
     for (const pid_t child : children_of(::getpid())) {
+      if (is_separate_group(::getpgid(child))) continue;
       if (!any && ::getpgid(child) != leader && !was_given_variable(child, mark)) continue;
       std::string name = name_of_running(child);
       some_ended = some_ended || name.empty();

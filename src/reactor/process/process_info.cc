@@ -22,6 +22,8 @@
 namespace shoal::reactor {
 namespace {
 
+pid_t separate_group = 0;  // Like the children themselves, this belongs to the whole process.
+
 constexpr std::size_t kReadMost = 1024 * 1024;
 constexpr char kOwnProgram[] = "/proc/self/exe";
 
@@ -97,13 +99,17 @@ std::vector<pid_t> children_of(pid_t pid) {
   return out;
 }
 
+void set_separate_group(pid_t group) { separate_group = group; }
+
+bool is_separate_group(pid_t group) { return group > 0 && group == separate_group; }
+
 std::vector<pid_t> family_of(pid_t leader, std::string_view mark) {
   std::vector<Relation> others;
   std::vector<pid_t> family;
   const pid_t self = ::getpid();
   each_number_in("/proc", [&](int pid) {
     const Relation r = relation_of(pid);
-    if (r.pid == 0 || r.pid == self) return;
+    if (r.pid == 0 || r.pid == self || is_separate_group(r.group)) return;
     const bool is_orphan = r.parent == self && r.group != leader && (mark.empty() || was_given_variable(pid, mark));
     if (r.pid == leader || r.group == leader || is_orphan) {
       family.push_back(r.pid);
@@ -127,7 +133,7 @@ bool is_in_family(pid_t pid, pid_t leader, std::string_view mark) {
   pid_t at = pid;
   for (int i = 0; i < kAncestorsMost && at > 0 && at != self; ++i) {
     const Relation r = relation_of(at);
-    if (r.pid == 0) return false;
+    if (r.pid == 0 || is_separate_group(r.group)) return false;
     if (r.pid == leader || r.group == leader) return true;
     if (r.parent == self) return mark.empty() || was_given_variable(at, mark);
     at = r.parent;

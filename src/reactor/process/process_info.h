@@ -31,6 +31,10 @@ bool each_number_in(const std::string& directory, const std::function<void(int)>
 [[nodiscard]] std::vector<pid_t> family_of(pid_t leader, std::string_view mark);
 /// Whether `pid` is one of them. Reads a file for each of its ancestors alone.
 [[nodiscard]] bool is_in_family(pid_t pid, pid_t leader, std::string_view mark);
+/// Declares that our children in this process group belong to no worker, so that neither these two functions nor
+/// left_behind_by() take them for a worker's orphans. There is one such group at a time, and 0 means none.
+void set_separate_group(pid_t group);
+[[nodiscard]] bool is_separate_group(pid_t group);
 /// Whose process it is; nothing when it is gone.
 [[nodiscard]] std::optional<uid_t> user_of(pid_t pid);
 /// Both run the same executable file. Where /proc hides that (another user's process, and no CAP_SYS_PTRACE; one that

@@ -23,7 +23,8 @@ struct TaskCondition {
   bool has_wish = false;            // True if an operator has run `shoal drain` or `shoal maint`.
   std::uint64_t drains_cut = 0;
   std::uint64_t requests_cut = 0;
-  std::string_view name{};  // The cluster knows the task by this name.
+  std::string_view name{};   // The cluster knows the task by this name.
+  bool runs_before = false;  // True while the command worker.before runs.
 };
 
 [[nodiscard]] admin::TaskState task_state_of(task::Supervisor::State state);

@@ -14,7 +14,10 @@ admin::Finding worker_finding(const TaskReport& report, const HostFacts& host, c
   if (report.own.stopping) return admin::intended_finding(std::string(report.own.name), seen, "it gets no requests");
   admin::Finding out{std::string(report.own.name), seen, "it gets no requests", "check the worker's output",
                      admin::kError};
-  if (report.own.worker == admin::WorkerPhase::kUnhealthy) {
+  if (report.own.runs_before && report.own.worker == admin::WorkerPhase::kStarting) {
+    out.fix = "wait for worker.before to end; its output is in the task's log";
+    out.severity = admin::kWarning;
+  } else if (report.own.worker == admin::WorkerPhase::kUnhealthy) {
     out.fix = report.own.worker_fix;
     if (out.fix.empty()) out.fix = "worker.health fails; see the worker's output for the cause";
   } else if (report.own.worker == admin::WorkerPhase::kStarting && !host.start_trouble.empty()) {
@@ -159,6 +162,10 @@ void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const
                    std::string(admin::kRestartRunsRejected) +
                        "; any task that was renewed with it while getting no requests runs it untested",
                    "put a working program and its settings in place, and renew or reload all tasks that got this one"});
+    if (task.moved_link && task.link_fix) {
+      out.back().matters = *task.moved_link;
+      out.back().fix = "put the link back: " + *task.link_fix;
+    }
   }
 }
 

@@ -11,7 +11,8 @@ std::string_view TaskLine::take(const TaskReport& report) {
   const std::uint32_t proxies = report.sidecars.proxies_in_rotation(Instant{});
   const bool is_idle = !why_idle(report.sidecars).empty();
   const bool same = report.own.worker == shown_.worker && report.own.stopping == shown_.stopping &&
-                    report.own.registered == shown_.registered && proxies == shown_proxies_ && is_idle == shown_idle_;
+                    report.own.registered == shown_.registered && proxies == shown_proxies_ && is_idle == shown_idle_ &&
+                    report.own.runs_before == shown_.runs_before;
   if (std::exchange(is_shown_, true) && same) return {};
   shown_ = report.own;
   shown_proxies_ = proxies;
@@ -23,6 +24,10 @@ std::string_view TaskLine::take(const TaskReport& report) {
     case admin::WorkerPhase::kReady: state = "the worker is ready"; break;
     case admin::WorkerPhase::kUnhealthy: state = "the worker is unhealthy"; break;
     case admin::WorkerPhase::kGone: state = "the worker has exited"; break;
+  }
+  if (report.own.runs_before) {
+    state = report.own.worker == admin::WorkerPhase::kReady ? "worker.before is running; the old worker is ready"
+                                                            : "worker.before is running";
   }
   char text[decltype(line_)::capacity()];
   const char* const etcd = report.own.registered == admin::Registered::kUnasked ? ""
