@@ -7,7 +7,7 @@ import signal
 
 from rig import merged, wait_until
 
-# A release's `migrate` notes where it has run, waits while the file `hold` exists, and then runs the release's own line.
+# A release's `migrate` notes where it has run, waits while the file `hold` exists, and then runs its own line.
 MIGRATE = """#!/bin/sh
 echo "$(basename "$(pwd -P)")" >>{folder}/runs
 while [ -e {folder}/hold ]; do sleep 0.05; done

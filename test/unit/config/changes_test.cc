@@ -68,6 +68,7 @@ TEST_CASE("every setting of the list reaches its field") {
   Loaded in_force = read("node.tags.zone = 'a'\ntrust.require_token = true\n");
   const Changes changes = take_changes(
       read("node.tags.zone = 'a'\nworker.dir = '/srv'\nworker.env.A = '1'\n"
+           "worker.before = ['./migrate']\nworker.before_timeout = '1h'\n"
            "gossip.join = \"10.0.0.1\"\ngossip.allow = \"10.0.0.0/8\"\nsidecar.solicit_interval = \"7s\"\n"
            "trust.seeds = 'p.internal'\ntrust.revoked = '3f9a1c07b2e4'\ntrust.require_token = true\n"
            "log.level = \"error\"\n[haproxy]\nbackends = \"web\"\nadopt = \"c*\"\nserver_options = \"check\"\n"
@@ -85,6 +86,7 @@ TEST_CASE("every setting of the list reaches its field") {
   CHECK(changes.taken.size() == static_cast<std::size_t>(all));
   const Config& now = in_force.config;
   CHECK(now.worker.dir == "/srv");
+  CHECK((now.worker.before == Keys{"./migrate"} && now.worker.before_timeout == 1h));
   CHECK(now.worker.env == Keys{"A=1"});
   CHECK(now.haproxy.eject_slow == 1s);
   CHECK(now.gossip.join.size() == 1);

@@ -33,7 +33,8 @@ std::string example_text() {
 using Starts = std::vector<std::string>;
 const Starts kWithSecretFile = {"#keyring_file = ", "#service = ", "#attach = ", "#endpoints = ", "#secret = "};
 const Starts kAlmostAll = {"#keyring_file = ", "#service = ", "#attach = ", "#route = ", "#route_option = "};
-const Starts kAttached = {"#keyring_file = ", "#service = ", "#command = ", "#route = ", "#route_option = "};
+const Starts kAttached = {"#keyring_file = ", "#service = ", "#command = ", "#before = ",
+                          "#route = ",        "#route_option = "};
 const Starts kWithKeyring = {"#key = ", "#service = ", "#attach = ", "#route = ", "#route_option = "};
 const Starts kWithRoute = {"#keyring_file = ", "#service = ", "#attach = ", "#endpoints = "};
 const Starts kWithServices = [] {

@@ -32,9 +32,10 @@ class Manager:
                 self.heard.append((time.monotonic(), pid, data.decode().splitlines()))
 
     def lines(self):
-        """All of them, in order, the watchdog's left out."""
+        """All of them, in order, without those that repeat: the watchdog's, and the extensions of a timeout."""
         with self._lock:
-            return [line for _, _, lines in self.heard for line in lines if line != "WATCHDOG=1"]
+            return [line for _, _, lines in self.heard for line in lines
+                    if not line.startswith(("WATCHDOG=", "EXTEND_TIMEOUT_USEC="))]
 
     def datagrams(self, line):
         with self._lock:
