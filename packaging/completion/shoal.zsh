@@ -120,6 +120,7 @@ _shoal() {
         '--worker-before-timeout[Timeout of worker.before.]:value:_files' \
         '--worker-dir[Working directory of the worker and its checks.]:value:_files' \
         '--worker-env[Variables for the worker and its checks; {addr}, {port} and {fd} are substituted.]:value:_files' \
+        '--worker-env-reload[replace\: a reload removes every variable that the service manager does not set.]:value:(merge replace)' \
         '--worker-health-action[Take an unhealthy worker out of rotation, or restart it.]:value:(withdraw restart)' \
         '--worker-health-command[Health command, run without a shell; 0 means healthy.]:value:_files' \
         '--worker-health-fall[Consecutive failures to become unhealthy.]:value:_files' \

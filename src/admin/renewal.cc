@@ -3,6 +3,8 @@
 #include <array>
 
 #include "admin/json_fields.h"
+#include "base/base64.h"
+#include "base/words.h"
 
 namespace shoal::admin {
 
@@ -22,6 +24,8 @@ void visit(V& v, RenewRequest& x) {
   v("name", x.name);
   v("action", x.action);
   v("id", x.id);
+  v("variables", x.variables);
+  v("variables_at", x.variables_at);
 }
 
 template <typename V>
@@ -47,6 +51,8 @@ void visit(V& v, RenewReport& x) {
   v("forwards_reload", x.forwards_reload);
   v("is_untested", x.is_untested);
   v("unapplied", x.unapplied);
+  v("applied", x.applied);
+  v("route_fault", x.route_fault);
   v("limit_ms", x.limit_ms);
   v("directory", x.directory);
   v("inherits_directory", x.inherits_directory);
@@ -63,6 +69,26 @@ std::string stale_directory_warning(const std::string& meant, const std::string&
 RenewReport too_old_to_renew() {
   return {RenewState::kRefused, "its shoal is too old for `shoal renew`",
           "restart the task with this version of shoal"};
+}
+
+std::string encode_variables(std::span<const std::string_view> variables) {
+  std::string all;
+  for (const std::string_view variable : variables) all.append(variable).push_back('\0');
+  std::vector<std::uint8_t> memory(base64_size(all.size()));
+  ByteWriter text(memory);
+  base64_encode(text, as_bytes(all));
+  return std::string(as_text(text.written()));
+}
+
+std::optional<std::vector<std::string>> decode_variables(std::string_view text) {
+  std::vector<std::uint8_t> memory(text.size());
+  const std::optional<std::size_t> size = base64_decode(text, memory);
+  if (!size) return std::nullopt;
+  std::vector<std::string> variables;
+  for (std::string_view rest = as_text(Bytes(memory).first(*size)); !rest.empty();) {
+    variables.emplace_back(take_until(rest, '\0'));
+  }
+  return variables;
 }
 
 std::string to_json(const RenewRequest& request) { return object_json(request); }

@@ -28,6 +28,11 @@ struct RenewRequest {
   std::string name;  // This is the target task's node name. If it is empty, the target is the receiving task.
   OpenEnum<RenewAction> action;
   std::uint64_t id = 0;
+  // A service manager's reload brings the variables of the task's unit. They are NAME=VALUE with a NUL after each, in
+  // base64. Parts that do not fit into the request kReload come before it, with kCheck and the same id. Only the task's
+  // own control socket takes them, because a forwarded request has no such fields.
+  std::optional<std::string> variables{};
+  std::optional<std::uint32_t> variables_at{};  // This is the offset of `variables` in the whole text.
 };
 
 enum class RenewState : std::uint8_t {
@@ -91,6 +96,10 @@ struct RenewReport {
   std::optional<std::string> warning{};      // This says that `directory` is probably not the one that was meant.
   std::optional<std::string> moved_link{};   // After a failure, these two are set as in TaskStatus.
   std::optional<std::string> link_fix{};
+  // After a reload, this lists the changed settings that are in force. It may be empty, but an older task omits it.
+  std::optional<std::string> applied{};
+  // After a reload that has otherwise succeeded, this says why the changed routes may not be in force.
+  std::optional<std::string> route_fault{};
   // If `fix` has kLockHint, this is the length of the advice before it. Only the decoder sets this, for the command.
   std::optional<std::size_t> lock_hint_at{};
 };
@@ -101,6 +110,10 @@ void classify_text(RenewReport& report);
 
 /// Returns the refusal to report on behalf of a task whose version of shoal predates `shoal renew`.
 [[nodiscard]] RenewReport too_old_to_renew();
+
+/// These two functions convert RenewRequest::variables.
+[[nodiscard]] std::string encode_variables(std::span<const std::string_view> variables);
+[[nodiscard]] std::optional<std::vector<std::string>> decode_variables(std::string_view text);
 
 [[nodiscard]] std::string to_json(const RenewRequest& request);
 /// Returns an error message, or an empty string if the request is valid.

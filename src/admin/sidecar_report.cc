@@ -44,6 +44,14 @@ void visit(V& v, FailedSidecar& x) {
 }
 
 template <typename V>
+void visit(V& v, ProposalReport& x) {
+  v("is_in_force", x.is_in_force);
+  v("is_final", x.is_final);
+  v("has_pending_options", x.has_pending_options);
+  v("unclaimed", x.unclaimed);
+}
+
+template <typename V>
 void visit(V& v, SidecarReport& x) {
   v("name", x.name);
   v("error", x.error);
@@ -57,6 +65,7 @@ void visit(V& v, SidecarReport& x) {
   v("is_absent", x.is_absent);
   v("lookup", x.lookup);
   v("maintenance", x.maintenance);
+  v("proposal", x.proposal);
 }
 
 template <typename V>

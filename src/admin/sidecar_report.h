@@ -23,6 +23,8 @@ inline constexpr std::string_view kAskRoute = "route:";     // Asks for the rout
 inline constexpr std::string_view kAskRemoval = "remove:";  // Asks to remove the route and return its RouteRow.
 inline constexpr std::string_view kAskLookup = "lookup:";   // Asks where a request for the host and path would go.
 inline constexpr std::string_view kAskMaintenance = "maintenance:";  // admin/maintenance.h has what follows.
+// A task asks this about the routes of a reload. route/proposal.h has what follows.
+inline constexpr std::string_view kAskProposal = "proposal:";
 // A proxy with tokens puts this in the place of a question that its sender may not ask, and the report says so.
 inline constexpr std::string_view kAskWithoutRight = "refused";
 
@@ -31,7 +33,7 @@ inline constexpr std::string_view kAskWithoutRight = "refused";
   return question == kAskRoutes || question.starts_with(kAskRoute) || question.starts_with(kAskLookup);
 }
 
-// A question may have at most this many bytes on the wire, which is enough for the longest route.
+// A command's question may have at most this many bytes, which is enough for the longest route.
 inline constexpr std::size_t kQuestionSizeMax = 300;
 
 inline constexpr const char* kSidecarHasFailed =
@@ -40,6 +42,14 @@ inline constexpr const char* kSidecarHasFailed =
 struct FailedSidecar {
   std::string name;
   std::int64_t failed_for_ms = 0;
+};
+
+/// A ProposalReport says how far a task's changed routes have come. See route::Router::Progress.
+struct ProposalReport {
+  bool is_in_force = false;
+  bool is_final = false;
+  bool has_pending_options = false;
+  std::vector<std::string> unclaimed{};
 };
 
 struct SidecarReport {
@@ -51,7 +61,7 @@ struct SidecarReport {
 
   bool keeps_routes = false;
   std::vector<RouteRow> routes{};
-  std::string refusal{};  // This explains why the sidecar refuses to remove the route, or to change a maintenance.
+  std::string refusal{};  // This explains why the sidecar refuses a removal, a maintenance or a proposal.
   // True if the settings or a task (an application instance) still declare the route, so no proxy should remove it.
   bool needs_route = false;
   std::vector<Finding> findings{};
@@ -63,6 +73,7 @@ struct SidecarReport {
   std::optional<MaintenanceReport> maintenance{};
   // The client sets this only if it is true. The sidecar has then stopped or failed, and its HAProxy may be serving.
   std::optional<bool> is_absent{};
+  std::optional<ProposalReport> proposal{};
 };
 void classify_text(SidecarReport& report);
 

@@ -190,6 +190,13 @@ void Announcer::repeat(Instant now, AnnouncerOutbox& out) {
   if (was_announced_) say(now, out);
 }
 
+void Announcer::set_role(Instant now, BackendRole role, AnnouncerOutbox& out) {
+  tick(now, out);
+  role.warm_up = what_.role.warm_up;
+  options_.role = what_.role = role;
+  if (was_announced_ && statement_ != Statement::kDeparting) say(now, out);
+}
+
 void Announcer::depart(Instant now, Duration timeout, AnnouncerOutbox& out, bool returns) {
   tick(now, out);
   if (statement_ == Statement::kDeparting && (returns || !returns_)) return;

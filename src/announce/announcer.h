@@ -116,6 +116,8 @@ class Announcer final {
   void set_ready(Instant now, const Announcement& what, AnnouncerOutbox& out);
   /// Says the present statement once more to everybody: this node has got another name.
   void repeat(Instant now, AnnouncerOutbox& out);
+  /// Announces that a reload has changed the routes, and with them perhaps the role. A drain goes on undisturbed.
+  void set_role(Instant now, BackendRole role, AnnouncerOutbox& out);
   /// Withdraws without leaving. Nothing is sent when nothing had been announced.
   void set_unready(Instant now, AnnouncerOutbox& out);
   /// Out of rotation, everywhere. `timeout` tells the sidecars how long the drain may take. When nothing had been

@@ -148,6 +148,13 @@ AnnouncerSet::Effects AnnouncerSet::repeat(Instant now) {
   return for_each_backend([&](std::size_t, Announcer& announcer, AnnouncerOutbox& out) { announcer.repeat(now, out); });
 }
 
+AnnouncerSet::Effects AnnouncerSet::set_role(Instant now, std::size_t backend, const BackendRole& role) {
+  backends_[backend].of.role = role;
+  return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
+    if (i == backend) announcer.set_role(now, role, out);
+  });
+}
+
 AnnouncerSet::Effects AnnouncerSet::confirm(Instant now, Instant since) {
   return for_each_backend(
       [&](std::size_t, Announcer& announcer, AnnouncerOutbox& out) { announcer.confirm(now, since, out); });

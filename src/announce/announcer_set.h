@@ -65,6 +65,8 @@ class AnnouncerSet {
   [[nodiscard]] Effects depart(Instant now, Duration timeout, bool returns);
   [[nodiscard]] Effects hold_requests(Instant now, bool holds);
   [[nodiscard]] Effects repeat(Instant now);
+  /// `backend` is an index into backends().
+  [[nodiscard]] Effects set_role(Instant now, std::size_t backend, const BackendRole& role);
   [[nodiscard]] Effects confirm(Instant now, Instant since);
 
   /// Returns whether all sidecars confirmed the drain that depart() began. The result is returned once, when every

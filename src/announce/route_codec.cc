@@ -22,9 +22,9 @@ Bytes encode(const route::Page& message, MutableBytes memory) {
   return write_message(memory, shoal_v1_RoutesResponse_fields, &raw);
 }
 
-Bytes with_routes(Bytes announcement, const route::Declaration& routes, MutableBytes memory) {
+Bytes with_routes(Bytes announcement, const route::Declaration& routes, MutableBytes memory, bool is_on_trial) {
   SHOAL_ASSERT(routes.announced_size() <= route::kAnnouncedSizeMax);
-  shoal_v1_AnnouncedRoutes raw{{}, routes.options.strips_prefix(), {}, {}};
+  shoal_v1_AnnouncedRoutes raw{{}, routes.options.strips_prefix(), {}, {}, is_on_trial};
   routes.routes.copy(routes.is_protected() ? raw.protected_routes : raw.routes, route::kAnnouncedSizeMax);
   routes.options.pairs().copy(raw.options, sizeof raw.options - 1);
   return append_message(announcement, memory, shoal_v1_AnnouncedRoutes_fields, &raw);
@@ -49,6 +49,11 @@ std::optional<route::Declaration> decode_announced_routes(Bytes announcement) {
                                  route::Options(raw.strip_prefix, raw.options)};
   if (declaration.empty()) return std::nullopt;
   return declaration;
+}
+
+bool has_routes_on_trial(Bytes announcement) {
+  shoal_v1_AnnouncedRoutes raw{};
+  return read_message(announcement, shoal_v1_AnnouncedRoutes_fields, &raw) && raw.on_trial;
 }
 
 }  // namespace shoal::announce

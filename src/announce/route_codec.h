@@ -19,11 +19,14 @@ inline constexpr std::string_view kRoutesQuery = "routes";
 [[nodiscard]] Bytes encode(const route::Page& message, MutableBytes memory);
 /// Returns the encoded `announcement` with `routes` appended. REQUIRES: routes.announced_size() is at most
 /// route::kAnnouncedSizeMax.
-[[nodiscard]] Bytes with_routes(Bytes announcement, const route::Declaration& routes, MutableBytes memory);
+[[nodiscard]] Bytes with_routes(Bytes announcement, const route::Declaration& routes, MutableBytes memory,
+                                bool is_on_trial = false);
 
 [[nodiscard]] std::optional<route::PageRequest> decode_routes_request(Bytes payload);
 [[nodiscard]] std::optional<route::Page> decode_routes_page(Bytes payload);
 /// Returns nullopt if the announcement is malformed, or has neither routes nor options.
 [[nodiscard]] std::optional<route::Declaration> decode_announced_routes(Bytes announcement);
+/// Returns true if the announcement says that a reload has changed its routes, and may yet undo that.
+[[nodiscard]] bool has_routes_on_trial(Bytes announcement);
 
 }  // namespace shoal::announce

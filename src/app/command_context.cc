@@ -35,8 +35,8 @@ Observer::Failure observe_if_needed(const cli::Invocation& invocation, config::L
 
 cli::Format CommandContext::format() const { return {invocation_.json, shows_colours()}; }
 
-config::Loaded CommandContext::load_settings() {
-  return load_command_settings(invocation_, start_.environment, start_.input);
+config::Loaded CommandContext::load_settings(std::span<const std::string> environment) {
+  return load_command_settings(invocation_, environment, start_.input);
 }
 
 int CommandContext::with_client(const std::function<cli::Outcome(Client&)>& ask, std::span<const std::string> notes) {

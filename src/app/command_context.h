@@ -36,7 +36,8 @@ class CommandContext {
   [[nodiscard]] cli::Format format() const;
 
   /// Loads the settings from the settings file, the environment and the flags. Each call rereads the file.
-  [[nodiscard]] config::Loaded load_settings();
+  [[nodiscard]] config::Loaded load_settings() { return load_settings(start_.environment); }
+  [[nodiscard]] config::Loaded load_settings(std::span<const std::string> environment);
 
   /// Loads the settings, prints `notes`, calls `ask`, prints its outcome, and returns the exit code. If the command
   /// addresses a cluster rather than a local shoal, it first starts an Observer, which queries the cluster without

@@ -1,6 +1,7 @@
 #include "app/role_start.h"
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -88,7 +89,11 @@ int run_role(CommandContext& context, bool replaces) {
   }
   if (is_task) reactor::give_dynamic_user_a_home();
   config::SettingsFile settings(std::move(loaded), reload);
-  return is_task ? run_task(settings) : run_sidecar(settings);
+  if (!is_task) return run_sidecar(settings);
+  const std::vector<std::string_view> variables = reactor::environment();
+  settings.use_variables(std::make_shared<const std::vector<std::string>>(variables.begin(), variables.end()),
+                         [&context](std::span<const std::string> others) { return context.load_settings(others); });
+  return run_task(settings);
 }
 
 int print_proxy_config(config::Loaded loaded) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "config/member_rules.h"
+#include "config/services.h"
 #include "config/shares.h"
 
 namespace shoal::config {
@@ -18,11 +19,42 @@ bool can_prefer(const Config& anew, const Config& in_force) {
   return check_preferred_tag(anew.haproxy.prefer, in_force.node).empty();
 }
 
+bool describes_routes(const Setting& setting) {
+  return setting.key == "task.backend" || setting.key == "task.service" || setting.reload == &reload_routes;
+}
+
+/// Returns true if the two tasks' services differ only in their routes and route options. A backend counts by its name,
+/// whether that was given or derived from the first route.
+bool have_same_services(const Loaded& one, const Loaded& other) {
+  const auto shape_of = [](const Loaded& loaded) {
+    std::vector<std::pair<std::string, std::string>> shape;
+    for (const Service& service : loaded.config.task.services) {
+      for (const std::string& backend : service.backends) shape.emplace_back(service.name, backend);
+    }
+    const Given* const listed = loaded.value_of("task.service");
+    for (const std::string& word : listed != nullptr ? listed->words : Words()) {
+      for (auto& key : fixed_keys_of(word)) shape.push_back(std::move(key));
+    }
+    return shape;
+  };
+  return shape_of(one) == shape_of(other);
+}
+
 /// Removes the entries of backends that have no settings left, so that they do not accumulate over many reloads.
 void drop_unset_backends(Loaded& loaded) {
   std::set<std::string_view> named;
   for (const Given& value : loaded.values) named.insert(value.pool);
   std::erase_if(loaded.config.haproxy.by_backend, [&named](const auto& own) { return !named.contains(own.first); });
+}
+
+/// Leaves out shoal's own variables, which count as the settings that they stand for.
+std::set<std::string_view> variables_of_worker(const Loaded& loaded) {
+  std::set<std::string_view> out;
+  if (loaded.config.worker.inherited == nullptr) return out;
+  for (const std::string& variable : *loaded.config.worker.inherited) {
+    if (!variable.starts_with("SHOAL_")) out.insert(variable);
+  }
+  return out;
 }
 
 using ValuesByKey = std::map<std::string, const Given*>;
@@ -67,9 +99,12 @@ void note_removed_rule(const Given& before, const Given* now, std::vector<Remove
 
 bool can_change(const Setting& setting) { return main_row(setting).reload != nullptr; }
 
-Changes take_changes(const Loaded& anew, Loaded& in_force) {
+Changes take_changes(const Loaded& anew, Loaded& in_force, std::string_view section) {
   Changes out;
+  const bool takes_routes = in_force.config.role == Role::kTask && have_same_services(anew, in_force);
   const auto is_reloaded = [&](const Setting& setting) {
+    if (!main_row(setting).key.starts_with(section)) return false;
+    if (describes_routes(setting)) return takes_routes;
     return setting.key == kPreferKey ? can_prefer(anew.config, in_force.config) : can_change(setting);
   };
   const auto is_taken = [&](const Given& value) { return is_reloaded(*value.setting); };
@@ -88,7 +123,12 @@ Changes take_changes(const Loaded& anew, Loaded& in_force) {
     note_removed_rule(value, now, out.removed_rules);
   }
   for (const Setting& setting : settings()) {
-    if (setting.same_as.empty() && is_reloaded(setting)) setting.reload(anew.config, in_force.config);
+    if (setting.reload != nullptr && setting.same_as.empty() && is_reloaded(setting))
+      setting.reload(anew.config, in_force.config);
+  }
+  if (is_reloaded(*find_setting("worker.env"))) {
+    if (variables_of_worker(anew) != variables_of_worker(in_force)) out.taken.emplace_back(kUnitVariables);
+    in_force.config.worker.inherited = anew.config.worker.inherited;
   }
   std::vector<Given> values;
   std::copy_if(in_force.values.begin(), in_force.values.end(), std::back_inserter(values),

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "config/load.h"
@@ -19,6 +20,9 @@ struct RemovedRule {
   std::string now;     // This is the new value as TOML or, if the setting was removed, a description of the default.
 };
 
+/// This stands for a key in Changes::taken if the variables that the worker inherits have changed.
+inline constexpr std::string_view kUnitVariables = "the unit's variables";
+
 /// Changes lists the TOML keys of the settings whose values have changed.
 struct Changes {
   std::vector<std::string> taken;
@@ -29,7 +33,7 @@ struct Changes {
 /// Copies the reloadable settings from `anew` into `in_force`, and leaves the others alone. A change that needs a
 /// restart is therefore reported again on every call. haproxy.prefer names a tag from node.tags, which cannot be
 /// reloaded, so naming a newly added tag needs a restart too. REQUIRES: both configurations have the same role and no
-/// errors.
-[[nodiscard]] Changes take_changes(const Loaded& anew, Loaded& in_force);
+/// errors. With a `section`, such as "worker.", only the keys that begin with it are copied.
+[[nodiscard]] Changes take_changes(const Loaded& anew, Loaded& in_force, std::string_view section = {});
 
 }  // namespace shoal::config

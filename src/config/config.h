@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -436,6 +437,8 @@ enum class Restart : std::uint8_t { kNever, kOnFailure, kAlways };
 enum class OnHup : std::uint8_t { kRenew, kForward };
 /// WorkerRenewal says whether a new worker starts beside the old one, or after the old one has stopped.
 enum class WorkerRenewal : std::uint8_t { kAuto, kOverlap, kStopFirst };
+/// EnvReload says whether a reload keeps or removes a variable that the task has and its unit does not set.
+enum class EnvReload : std::uint8_t { kMerge, kReplace };
 enum class SignalScope : std::uint8_t { kGroup, kLeader };
 
 struct Worker {
@@ -445,6 +448,9 @@ struct Worker {
   Duration before_timeout{};
   std::string dir;               // If this is empty, the worker runs in shoal's own directory.
   std::vector<std::string> env;  // Each entry is NAME=VALUE, and each name occurs once. The values may be secrets.
+  // These are the task's variables, as at its start or as a reload has brought them. Only a task has them.
+  std::shared_ptr<const std::vector<std::string>> inherited;
+  EnvReload env_reload = EnvReload::kMerge;
   WorkerSocket socket = WorkerSocket::kPass;
   WorkerRenewal renewal = WorkerRenewal::kAuto;
   Duration probation{};  // Zero turns the probation off.

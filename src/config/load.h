@@ -37,6 +37,7 @@ struct Loaded {
   std::vector<Problem> errors;
   std::vector<Problem> warnings;  // The same texts as config.warnings.
   bool is_file_empty = false;     // There is a file, and it sets nothing.
+  bool is_file_spent = false;     // The file was a pipe, so it cannot be read again. That is an error.
 
   /// Among `values`; null if it has none.
   [[nodiscard]] const Given* value_of(std::string_view key) const;

@@ -250,4 +250,26 @@ std::string read_services(const Words& words, std::vector<Service>& out) {
   return check_backends(out);
 }
 
+void reload_routes(const Config& from, Config& to) {
+  for (std::size_t i = 0; i < from.task.services.size() && i < to.task.services.size(); ++i) {
+    const Service& source = from.task.services[i];
+    Service& service = to.task.services[i];
+    service.routes = source.routes;
+    service.route_options = source.route_options;
+    service.written_routes = source.written_routes;
+    service.written_options = source.written_options;
+  }
+}
+
+std::vector<std::pair<std::string, std::string>> fixed_keys_of(std::string_view word) {
+  ServiceParts parts;
+  static_cast<void>(split_service(word, parts));
+  std::erase_if(parts, [](const auto& part) {
+    const std::string& key = part.first;
+    return key == "backend" || key == "route" || key == "route_option" || route::find_option(key) != nullptr;
+  });
+  std::sort(parts.begin(), parts.end());
+  return parts;
+}
+
 }  // namespace shoal::config

@@ -33,4 +33,9 @@ namespace shoal::config {
 /// SHOAL_PORT_HTTP_API.
 [[nodiscard]] std::string name_in_variables(std::string_view service);
 
+/// Copies the routes of each service and their options. REQUIRES: both tasks have the same services.
+void reload_routes(const Config& from, Config& to);
+/// Returns one of task.service's words without its backends, routes and route options, as pairs of key and value.
+[[nodiscard]] std::vector<std::pair<std::string, std::string>> fixed_keys_of(std::string_view word);
+
 }  // namespace shoal::config

@@ -1,14 +1,12 @@
 #include "config/settings_file.h"
 
 #include <algorithm>
-#include <iterator>
 #include <string>
 #include <vector>
 
 #include "config/changes.h"
 
 namespace shoal::config {
-namespace {
 
 std::string joined_keys(const std::vector<std::string>& keys) {
   std::string out;
@@ -16,35 +14,26 @@ std::string joined_keys(const std::vector<std::string>& keys) {
   return out;
 }
 
-bool shapes_worker(const Given& value) {
-  return can_change(*value.setting) && main_row(*value.setting).key.starts_with("worker.");
+void SettingsFile::use_variables(Variables first, LoadWith load) {
+  in_force_.config.worker.inherited = std::move(first);
+  load_with_ = std::move(load);
 }
 
-}  // namespace
-
-std::string SettingsFile::OfWorker::keys_unlike(const OfWorker& other) const {
-  std::vector<std::string> keys;
-  if (dir != other.dir) keys.emplace_back("worker.dir");
-  if (env != other.env) keys.emplace_back("worker.env");
-  return joined_keys(keys);
+Loaded SettingsFile::load_with(const Variables& variables) const {
+  Loaded loaded = load_with_(*variables);
+  loaded.config.worker.inherited = variables;
+  return loaded;
 }
 
-SettingsFile::OfWorker SettingsFile::of_worker() const {
-  OfWorker out{config().worker.dir, config().worker.env, {}};
-  std::copy_if(in_force_.values.begin(), in_force_.values.end(), std::back_inserter(out.values), shapes_worker);
-  return out;
+std::vector<std::string> SettingsFile::put_back(const Loaded& earlier) {
+  std::vector<std::string> keys = take_changes(earlier, in_force_, "worker.").taken;
+  for (std::string& key : take_changes(earlier, in_force_, "task.").taken) keys.push_back(std::move(key));
+  return keys;
 }
 
-void SettingsFile::put_back(const OfWorker& earlier) {
-  in_force_.config.worker.dir = earlier.dir;
-  in_force_.config.worker.env = earlier.env;
-  std::erase_if(in_force_.values, shapes_worker);
-  in_force_.values.insert(in_force_.values.end(), earlier.values.begin(), earlier.values.end());
-}
+bool SettingsFile::reread(Log& log) { return has_file() && take(load_(), log); }
 
-bool SettingsFile::reread(Log& log) {
-  if (!has_file()) return false;
-  const Loaded anew = load_();
+bool SettingsFile::take(const Loaded& anew, Log& log) {
   for (const Problem& error : anew.errors) {
     log.error("SIGHUP: the settings stay as they are", {{"reason", error.text}});
   }

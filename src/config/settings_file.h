@@ -2,6 +2,8 @@
 #pragma once
 
 #include <functional>
+#include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,17 +13,14 @@
 
 namespace shoal::config {
 
+/// Returns the keys, separated by commas.
+[[nodiscard]] std::string joined_keys(const std::vector<std::string>& keys);
+
 class SettingsFile {
  public:
-  /// OfWorker holds worker.dir and worker.env, which are the worker's only settings that a reload can change.
-  struct OfWorker {
-    std::string dir;
-    std::vector<std::string> env;
-    std::vector<Given> values;
-
-    /// Returns the keys of the settings that differ, separated by commas.
-    [[nodiscard]] std::string keys_unlike(const OfWorker& other) const;
-  };
+  using Variables = std::shared_ptr<const std::vector<std::string>>;
+  /// Rereads the flags and the file, and takes these variables for the environment.
+  using LoadWith = std::function<Loaded(std::span<const std::string> variables)>;
 
   /// `load` rereads the flags, the environment and the file. Pass null if there is no file, since only a file can
   /// change.
@@ -40,13 +39,20 @@ class SettingsFile {
   /// Returns the keys of the changed settings that the last reread() has left for a restart, separated by commas.
   [[nodiscard]] const std::string& waiting() const { return waiting_; }
 
-  [[nodiscard]] OfWorker of_worker() const;
-  /// Puts earlier values in force again. The next reread() takes those of the file for changes.
-  void put_back(const OfWorker& earlier);
+  // A task's reload may bring new variables, and looks at the result before it applies anything.
+  void use_variables(Variables first, LoadWith load);
+  [[nodiscard]] const Loaded& in_force() const { return in_force_; }
+  /// Changes nothing. REQUIRES: use_variables() has been called.
+  [[nodiscard]] Loaded load_with(const Variables& variables) const;
+  /// Does what reread() does after it has loaded `anew`.
+  [[nodiscard]] bool take(const Loaded& anew, Log& log);
+  /// Puts the earlier routes and worker settings in force again, and returns the keys that this has changed.
+  std::vector<std::string> put_back(const Loaded& earlier);
 
  private:
   Loaded in_force_;
   std::function<Loaded()> load_;
+  LoadWith load_with_;
   std::string refusal_;
   std::string waiting_;
 };

@@ -16,6 +16,7 @@ struct TaskBackend {
   std::string pool;         // This is the backend's name, or empty for the sidecar's default backend.
   bool is_backup = false;
   route::Declaration routes{};  // Only the first backend of a service has the service's routes.
+  friend bool operator==(const TaskBackend&, const TaskBackend&) = default;
 };
 
 /// Returns the task's backends. Older sidecars support only one backend per task, and see only the first entry.

@@ -164,6 +164,7 @@ std::string read_json(std::string_view text, BackendValue& out) {
       if (key == "routes") out.routes.routes = read_texts(json);
       if (key == "strip_prefix") options = route::Options(is_json_true(json), options.pairs());
       if (key == "route_options") read_route_options(json, options);
+      if (key == "routes_on_trial") out.has_routes_on_trial = is_json_true(json);
       if (key == "protocol") out.speaks_http2 = read_texts(json) == "h2";
       if (key == "protocol") out.speaks_tls = read_texts(json) == "https";
       if (key == "warm_up_seconds") out.warm_up.seconds = read_number_up_to(json, WarmUp::kSecondsMax);
@@ -219,6 +220,7 @@ std::string json_text(const BackendValue& value) {
   }
   if (value.routes.options.strips_prefix()) json.boolean("strip_prefix", true);
   if (const std::string_view pairs = value.routes.options.pairs(); !pairs.empty()) json.text("route_options", pairs);
+  if (value.has_routes_on_trial) json.boolean("routes_on_trial", true);
   if (value.speaks_http2) json.text("protocol", "h2");
   if (value.speaks_tls) json.text("protocol", "https");
   if (value.warm_up.seconds > 0) {

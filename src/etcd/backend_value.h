@@ -45,9 +45,10 @@ struct BackendValue {
   bool is_alternative = false;
   // In JSON this is written as "routes": ["app.example.com/api"], "strip_prefix": true, "route_options": "a=1 b=2".
   route::Declaration routes{};
-  bool speaks_http2 = false;  // In JSON this is written as "protocol": "h2".
-  WarmUp warm_up{};           // In JSON this is written as "warm_up_seconds": 30, "worker_id": 7.
-  bool speaks_tls = false;    // In JSON this is written as "protocol": "https".
+  bool speaks_http2 = false;         // In JSON this is written as "protocol": "h2".
+  WarmUp warm_up{};                  // In JSON this is written as "warm_up_seconds": 30, "worker_id": 7.
+  bool speaks_tls = false;           // In JSON this is written as "protocol": "https".
+  bool has_routes_on_trial = false;  // In JSON this is written as "routes_on_trial": true.
 
   [[nodiscard]] bool is_guarded() const { return speaks_tls || routes.is_protected(); }
 };

@@ -53,6 +53,12 @@ void ServiceKey::set_tags(Instant now, const Tags& tags) {
   if (!text_.empty()) write(now);
 }
 
+void ServiceKey::set_routes(Instant now, const route::Declaration& routes, bool is_on_trial) {
+  value_.routes = routes;
+  value_.has_routes_on_trial = is_on_trial;
+  if (!text_.empty()) write(now);
+}
+
 void ServiceKey::set_unready(Instant now) {
   state_ = State::kUnready;
   is_leaving_ = false;

@@ -91,6 +91,7 @@ class ServiceKey {
   void set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight, WarmUp warm_up = {});
   void set_host(Instant now, const IpAddress& host);
   void set_tags(Instant now, const Tags& tags);
+  void set_routes(Instant now, const route::Declaration& routes, bool is_on_trial);
   void set_unready(Instant now);
   /// Sets whether an operator has taken the task out of rotation.
   void set_held_out(Instant now, bool is_held_out);

@@ -98,7 +98,8 @@ void Router::leave_backend(TaskId id, Claimant& claimant) {
 
 void Router::uncount(const Task& task) {
   backends_.find(task.backend)->second.ready_tasks -= is_plain_successor(task) ? 1 : 0;
-  if (may_serve(task.role)) demands_.release(demand_of(task));
+  if (!may_serve(task.role)) return;
+  for (const Demands::Saved& demand : demands_of(task)) demands_.release(demand);
 }
 
 void Router::retire_demands(const std::string& backend) {
@@ -115,6 +116,8 @@ void Router::retire_all_demands() {
 void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant verdict) {
   const Task& task = claimant.task;
   const bool was_counted = claimant.counted && claimant.counted->declaration == task.declaration;
+  const bool ends_trial = claimant.counted && !claimant.counted->former.empty() && task.former.empty();
+  const std::optional<Task> tried = ends_trial && verdict.is_admitted ? claimant.counted : std::nullopt;
   if (!verdict.is_admitted) {
     leave_backend(id, claimant);
   } else if (claimant.counted != task) {
@@ -122,7 +125,9 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
     backend.tasks.insert(id);
     backend.ready_tasks += is_plain_successor(task) ? 1 : 0;
     if (claimant.counted) carry_demand_over(*claimant.counted, task);
-    if (may_serve(task.role) && demands_.add(demand_of(task), changes() + 1)) ++rule_changes_;
+    for (const Demands::Saved& demand : demands_of(task)) {
+      if (may_serve(task.role) && demands_.add(demand, changes() + 1)) ++rule_changes_;
+    }
     if (const std::optional<Task> before = std::exchange(claimant.counted, task)) uncount(*before);
     retire_demands(task.backend);
   }
@@ -136,6 +141,7 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
     unsettled_.erase(id);
   }
   claimant.verdict = std::move(verdict);
+  if (tried) end_trial(now_ms, *tried);
 }
 
 bool Router::is_allowed(std::string_view route) const {
@@ -160,7 +166,8 @@ bool Router::is_left_over(std::string_view route) const {
   return backend != backends_.end() && !is_claimed(route, backend->second);
 }
 
-Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& route, const Target& wanted) const {
+Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const Task& task, const std::string& route,
+                            const Target& wanted) const {
   const auto refused = [&route](const std::string& why) { return Claim{Outcome::kRefused, about_route(route, why)}; };
   if (const auto fixed = rules_.fixed.find(route); fixed != rules_.fixed.end()) {
     if (fixed->second.backend == wanted.backend) return {Outcome::kHeld};
@@ -195,8 +202,9 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& r
       claim.bars_task = true;
       return claim;
     }
+    if (is_own && !task.former.empty()) return {Outcome::kHeld};
     if (may_have_unknown_tasks(now_ms, *entry)) return {Outcome::kWaits, {}, is_own};
-    if (!is_own && awaits_restart(now_ms, tasks_.find(id)->second.task, owner)) return {Outcome::kWaits};
+    if (!is_own && awaits_restart(now_ms, task, owner)) return {Outcome::kWaits};
   }
   if (!knowledge_.has_peers_routes) return {Outcome::kWaits};
   if (!is_owned && has_too_many_header_routes(route)) {
@@ -231,9 +239,9 @@ bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, c
   const std::string_view pairs = entry.target.options.pairs();
   // A task that we have not discovered yet may have declared the entry's NAME=VALUE options, so keep them. An entry
   // without such options gets no such protection, because a proxy that runs an older shoal may just have dropped them.
-  // A command that is newer than the entry need not wait for that. An entry that is newer than our rule may come from a
-  // proxy that has a newer rule.
-  const bool is_commanded = asker.revision > static_cast<std::uint64_t>(entry.version);
+  // A reload, or a command that is newer than the entry, need not wait for that. An entry that is newer than our rule
+  // may come from a proxy that has a newer rule.
+  const bool is_commanded = asker.revision > static_cast<std::uint64_t>(entry.version) || !asker.former.empty();
   const bool may_be_wanted = !pairs.empty() || !asker.version.empty();
   if (may_be_wanted && !is_commanded && may_have_unknown_tasks(now_ms, entry)) return true;
   const auto backend = backends_.find(entry.target.backend);
@@ -329,14 +337,14 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
   const bool is_routed = table_.is_owner(task.backend) || fixed_backends_.contains(task.backend);
   bool is_barred = false;
   for (const ClaimedRoute& claimed : routes) {
-    const Claim claim = weigh(now_ms, id, claimed.route, target_of(claimed));
+    const Claim claim = weigh(now_ms, id, task, claimed.route, target_of(claimed));
     is_barred = is_barred || claim.bars_task;
     if (claim.outcome != Outcome::kGuarded) continue;
     if (out.guarded.empty()) out.refusal = claim.refusal;
     out.guarded.push_back(claimed.route);
   }
   for (const ClaimedRoute& claimed : routes) {
-    const Claim claim = weigh(now_ms, id, claimed.route, target_of(claimed));
+    const Claim claim = weigh(now_ms, id, task, claimed.route, target_of(claimed));
     // `guarded` lists the routes that were refused because the task's backend lacks the haproxy.cfg lines that protect
     // them, such as a password check. If there are any, grant no other new route either. It would lead to the same
     // service without that protection.
@@ -351,6 +359,9 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
     }
     const bool takes_it =
         claim.outcome == Outcome::kFree && (task.is_ready || is_essential) && !is_barred && !is_deferred;
+    if (takes_it && !task.former.empty()) note_trial_route(claimed.route);
+    if (claim.outcome == Outcome::kHeld && !task.former.empty())
+      change_in_place(now_ms, claimed.route, target_of(claimed));
     if (takes_it) write(now_ms, claimed.route, target_of(claimed), origin_for(claimed.route, task, is_routed));
     if (takes_it || claim.outcome == Outcome::kHeld) {
       out.granted.push_back(claimed.route);

@@ -37,6 +37,7 @@
 #include <vector>
 
 #include "route/demands.h"
+#include "route/proposal.h"
 #include "route/route_table.h"
 
 namespace shoal::route {
@@ -67,6 +68,8 @@ class Router {
     std::uint64_t revision = 0;  // This is Choice::revision.
     // True if the task is chosen, but the rule gives the rest of the requests to another version, the "main" one.
     bool is_canary = false;
+    // While a reload of the task is on trial, these are its earlier declarations (router_trials.cc).
+    std::vector<Declaration> former{};
     friend bool operator==(const Task&, const Task&) = default;
   };
   struct Grant {
@@ -164,6 +167,17 @@ class Router {
   /// Returns the strays of the backend, or of all backends if the name is empty.
   [[nodiscard]] std::vector<Stray> strays(std::string_view backend) const;
 
+  /// Returns why a running task would not get all these routes at once, or an empty string.
+  [[nodiscard]] std::string objection_to(std::int64_t now_ms, const Proposal& proposal) const;
+  /// Progress says how far a proposal has come that a task has since announced.
+  struct Progress {
+    bool is_granted = false;
+    bool is_final = false;               // True if the task has ended its trial.
+    bool has_pending_options = false;    // True if other options apply too, or instead.
+    std::vector<std::string> unclaimed;  // These routes of the backend are claimed by no task.
+  };
+  [[nodiscard]] Progress progress_of(const Proposal& proposal) const;
+
   /// Re-evaluates the claims whose outcome may have changed. Returns the tasks whose verdict did change.
   [[nodiscard]] std::vector<TaskId> review(std::int64_t now_ms);
   /// Returns true if review() should be called. Returns false until `has_peers_routes` is set, to avoid repeated
@@ -243,7 +257,8 @@ class Router {
   /// Returns the name of the backend whose custom lines the route would lose by moving to `backend`, or an empty string
   /// if the move is safe.
   [[nodiscard]] std::string guard_of(const std::string& route, const std::string& backend) const;
-  [[nodiscard]] Claim weigh(std::int64_t now_ms, TaskId id, const std::string& route, const Target& wanted) const;
+  [[nodiscard]] Claim weigh(std::int64_t now_ms, TaskId id, const Task& task, const std::string& route,
+                            const Target& wanted) const;
   /// Applies the task's options to a route that the task was granted. Returns false if the options cannot be changed
   /// yet, so the call must be retried.
   [[nodiscard]] bool settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, const Task& task);
@@ -296,6 +311,17 @@ class Router {
   /// them before, and no other route inherits its protection.
   [[nodiscard]] bool can_take_back(const std::string& route, const Entry& entry) const;
 
+  // The next methods are in router_trials.cc.
+  /// Returns the demands of the task's former declarations, followed by that of its present one.
+  [[nodiscard]] static std::vector<Demands::Saved> demands_of(const Task& task);
+  /// Call this before a task on trial takes the route.
+  void note_trial_route(const std::string& route);
+  /// Applies the options on which all tasks must agree. REQUIRES: the backend has only the task that wants them.
+  void change_in_place(std::int64_t now_ms, const std::string& route, const Target& wanted);
+  /// Removes the routes that the task has declared before or during its trial, and that no task claims now.
+  void end_trial(std::int64_t now_ms, const Task& tried);
+  void drop_unclaimed(std::int64_t now_ms, const std::string& route, const std::string& backend);
+
   Rules rules_;
   BackendLines lines_;
   Knowledge knowledge_;
@@ -310,7 +336,8 @@ class Router {
   // Records, for each backend, when one of its tasks last stopped.
   std::map<std::string, std::int64_t, std::less<>> stops_ms_;
   std::map<std::string, Retraction> retractions_;  // The key is the route.
-  std::uint64_t rule_changes_ = 0;                 // This counts the changes of rules_ and demands_.
+  std::map<std::string, Entry> displaced_;  // These are the entries that routes had before a task on trial took them.
+  std::uint64_t rule_changes_ = 0;          // This counts the changes of rules_ and demands_.
   bool has_news_ = false;
   bool must_review_all_ = false;
 };

@@ -22,6 +22,7 @@ task_sources = files(
   'supervisor_renewal.cc',
   'supervisor_stop.cc',
   'supervisor_table.cc',
+  'unit_variables.cc',
   'worker_env.cc',
 )
 task_lib = static_library('task', task_sources, implicit_include_directories: false, cpp_args: task_root, dependencies: [base_dep])

@@ -35,6 +35,7 @@ class Renewal final {
   enum class State : std::uint8_t { kNone, kSpawning, kStarting, kStandingBy, kRetiring, kEnding };
 
   explicit Renewal(const Options& options) : options_(options) {}
+  void set_ready_timeout(Duration timeout) { options_.ready_timeout = timeout; }
 
   /// REQUIRES: is_over().
   void begin(Instant now, std::uint32_t generation, SupervisorOutbox& out);

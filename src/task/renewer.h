@@ -57,6 +57,8 @@ class Renewer final {
   };
 
   explicit Renewer(Supervisor& supervisor, Duration probation = {}) : supervisor_(supervisor), probation_(probation) {}
+  /// REQUIRES: the length changes only while no new worker is being judged.
+  void set_probation(Duration probation) { probation_ = probation; }
 
   /// Requests a renewal and returns its ticket. The renewal begins in a later call of `step`.
   [[nodiscard]] std::uint32_t request();
@@ -114,7 +116,7 @@ class Renewer final {
   void finish(RenewalFault fault, std::int32_t number = 0);
 
   Supervisor& supervisor_;
-  const Duration probation_;
+  Duration probation_;
   std::uint32_t requests_ = 0;  // This counts the requests for a renewal whose worker has not started yet.
   Step step_ = Step::kNone;
   Instant since_{};  // The step began at this time. In kProbation, all HAProxies last had the new port at this time.

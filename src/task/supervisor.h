@@ -156,6 +156,12 @@ class Supervisor final {
   void cancel_start(Instant now, std::int32_t exit_code, SupervisorOutbox& out);
   /// While this is set, the worker is restarted whatever `restart` says. The task's exit would cut worker.before short.
   void set_always_restarts(bool is_on) { always_restarts_ = is_on; }
+  /// Changes these two options. A worker that has started keeps its deadline.
+  void set_start_rules(Duration ready_timeout, Restart restart) {
+    options_.ready_timeout = ready_timeout;
+    options_.restart = restart;
+    renewal_.set_ready_timeout(ready_timeout);
+  }
   // Of any generation; one that was given up is ignored.
   /// After fork: the worker runs, or will say that it could not be executed.
   void on_worker_started(Instant now, std::uint32_t generation, SupervisorOutbox& out);

@@ -17,6 +17,7 @@
 #include "base/safe_text.h"
 #include "base/words.h"
 #include "route/claims.h"
+#include "route/proposal.h"
 #include "wire/messages.h"
 
 namespace shoal::trust {
@@ -194,6 +195,12 @@ Verdict MessageFilter::filter_departure(const Sender& sender, Bytes payload) con
   return answered_with(answer);
 }
 
+bool MessageFilter::is_own_proposal(const Sender& sender, std::string_view question) const {
+  if (!is_good_task(sender) || !question.starts_with(admin::kAskProposal)) return false;
+  const std::optional<route::Proposal> proposal = route::parse_proposal(question.substr(admin::kAskProposal.size()));
+  return proposal && objection_to(*sender.grant, backend_named(proposal->backend), proposal->declaration).empty();
+}
+
 Verdict MessageFilter::filter_shares(Instant now, const Sender& sender, Payload& payload) {
   const auto note_command = [&] {
     note({Refusal::Of::kCommand, std::string(sender.name), sender.address, std::string(admin::kNeedsOperatorsToken),
@@ -201,7 +208,7 @@ Verdict MessageFilter::filter_shares(Instant now, const Sender& sender, Payload&
   };
   PayloadMemory memory{};
   if (std::optional<announce::ReportRequest> request = announce::decode_report_request(payload.view())) {
-    if (admin::only_reads_routes(request->question)) return {true};
+    if (admin::only_reads_routes(request->question) || is_own_proposal(sender, request->question)) return {true};
     note_command();
     request->question = admin::kAskWithoutRight;
     replace_payload(payload, announce::encode(*request, memory));

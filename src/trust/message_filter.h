@@ -66,6 +66,8 @@ class MessageFilter {
   [[nodiscard]] Verdict filter_for_proxy(Instant now, const Sender& sender, std::string_view query, Payload& payload);
   [[nodiscard]] Verdict filter_announcement(Instant now, const Sender& sender, Payload& payload);
   [[nodiscard]] Verdict filter_departure(const Sender& sender, Bytes payload) const;
+  /// Returns true if a task asks about routes that its token allows. The answer would confirm a guess of other options.
+  [[nodiscard]] bool is_own_proposal(const Sender& sender, std::string_view question) const;
   [[nodiscard]] Verdict filter_shares(Instant now, const Sender& sender, Payload& payload);
   [[nodiscard]] bool filter_rules(Payload& payload) const;
   void keep_sealed_rules(share::RulePage& page) const;

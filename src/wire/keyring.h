@@ -45,6 +45,7 @@ class Keyring {
   /// In order, 0 is the primary. REQUIRES: i < size().
   [[nodiscard]] const AeadKey& operator[](std::size_t i) const { return keys_[order_[i]]; }
   [[nodiscard]] const AeadKey& primary() const { return (*this)[0]; }
+  [[nodiscard]] bool is_primary(Bytes key) const { return find(key) == 0; }
 
  private:
   static constexpr std::size_t kNone = kKeysMax;

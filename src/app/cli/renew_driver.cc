@@ -98,9 +98,7 @@ class OneRenewal {
     tell_directory();
     switch (task_.report.state.value()) {
       case RenewState::kRenewed: return await_rotation(before);
-      case RenewState::kReloaded:
-        end(RenewResult::kReloaded, with_unapplied(task_.report.reason));
-        return say("reloaded; " + task_.report.reason);
+      case RenewState::kReloaded: return succeed(RenewResult::kReloaded, task_.report.reason);
       case RenewState::kFailed:
         task_.result = RenewResult::kFailed;
         if (task_.report.is_undone && !explain_undoing()) return;
@@ -213,11 +211,10 @@ class OneRenewal {
   bool follow_task() {
     // The id must be nonzero and fit into 63 bits, because our JSON writer uses signed integers.
     const std::uint64_t id = (reactor::entropy_u64() >> 1U) | 1U;
-    const RenewAction first = run_.is_reload ? RenewAction::kReload : RenewAction::kBegin;
     client_.host.say_if_interrupted("the renewal of " + task_.name +
                                     " is not cancelled, and no further task is renewed");
     const auto ask = [&]() -> Result<bool> {
-      const auto report = has_begun_ ? poll_task(id) : ask_about_renewal(client_, task_.name, first, id);
+      const auto report = has_begun_ ? poll_task(id) : begin(id);
       if (!report.ok()) return report.error();
       task_.report = report.value();
       if (task_.report.state != RenewState::kRunning) return true;
@@ -256,6 +253,11 @@ class OneRenewal {
     }
     if (report.state == RenewState::kRenewed) say("the new worker runs in " + *report.directory);
     if (report.warning) client_.host.print_problem(plain_text("warning: " + task_.name + ": " + *report.warning));
+  }
+
+  Result<admin::RenewReport> begin(std::uint64_t id) {
+    if (run_.variables) return ask_to_reload(client_, task_.name, id, *run_.variables);
+    return ask_about_renewal(client_, task_.name, run_.is_reload ? RenewAction::kReload : RenewAction::kBegin, id);
   }
 
   /// After a casualty, this also asks the task to go back to its old worker.
@@ -298,12 +300,24 @@ class OneRenewal {
     is_in_rotation_ = rotation.note.empty();
     if (task_.report.is_untested)
       rotation.note.append(is_in_rotation_ ? "" : "; ").append("no request has tested the new worker");
-    end(RenewResult::kRenewed, with_unapplied(rotation.note));
-    if (!is_casualty()) say(task_.report.reason.empty() ? "renewed" : "renewed; " + task_.report.reason);
+    succeed(RenewResult::kRenewed, rotation.note);
   }
 
-  [[nodiscard]] std::string with_unapplied(const std::string& note) const {
-    return task_.report.unapplied ? note + (note.empty() ? "" : "; ") + *task_.report.unapplied : note;
+  /// Ends a renewal or reload in which the worker did well.
+  void succeed(RenewResult result, std::string note) {
+    admin::RenewReport& report = task_.report;
+    if (report.route_fault) {
+      return end(RenewResult::kUnknown, "the reload is done, but its routes are not confirmed: " + *report.route_fault);
+    }
+    const auto add = [&note](const std::string& more) { note.append(note.empty() ? "" : "; ").append(more); };
+    if (!report.applied.value_or("").empty()) add("changes in force: " + *report.applied);
+    if (report.unapplied) add(*report.unapplied);
+    if (run_.variables && !report.applied) {
+      add("the task runs an older shoal, which applies a changed command, variable or route only at a restart");
+    }
+    end(result, note);
+    if (is_casualty()) return;
+    say((result == RenewResult::kRenewed ? "renewed" : "reloaded") + (note.empty() ? note : "; " + note));
   }
 
   [[nodiscard]] bool is_casualty() const { return watch_.casualty() && watch_.casualty()->task == task_.name; }

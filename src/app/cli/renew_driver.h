@@ -3,6 +3,8 @@
 // stops as soon as any task that it has changed goes wrong.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "app/cli/client/client.h"
@@ -24,6 +26,8 @@ struct RenewRun {
   Duration probation{};
   // When systemd runs a reload, this is where the unit's WorkingDirectory leads now. Otherwise it is empty.
   std::string unit_directory{};
+  // In a service manager's reload, these are the variables of the task's unit. See admin::RenewRequest::variables.
+  std::optional<std::string> variables{};
 };
 
 /// Prints a line for each step, unless the format is JSON.

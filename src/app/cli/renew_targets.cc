@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "admin/http_request.h"
 #include "admin/status.h"
 #include "app/cli/client/share_client.h"
 #include "app/cli/client/shoal_choice.h"
@@ -135,6 +136,18 @@ Result<admin::RenewReport> ask_about_renewal(Client& client, const std::string& 
   // A poll may go through an older member than the request that began the renewal, and is then no refusal.
   const bool is_too_old = !report.ok() && report.error().kind == ErrorKind::kTooOld;
   return is_too_old && action != admin::RenewAction::kPoll ? admin::too_old_to_renew() : report;
+}
+
+Result<admin::RenewReport> ask_to_reload(Client& client, const std::string& task, std::uint64_t id,
+                                         std::string_view variables) {
+  constexpr std::size_t kPartSize = admin::HttpRequestParser::kBodyMax / 2;
+  for (std::size_t at = 0;; at += kPartSize) {
+    const bool is_last = at + kPartSize >= variables.size();
+    const admin::RenewRequest part{task, is_last ? admin::RenewAction::kReload : admin::RenewAction::kCheck, id,
+                                   std::string(variables.substr(at, kPartSize)), static_cast<std::uint32_t>(at)};
+    auto report = client.ask<admin::RenewReport>(request::kRenew, to_json(part));
+    if (is_last || !report.ok()) return report;
+  }
 }
 
 std::optional<cli::TaskRenewal> task_at(const Client& client, const std::string& socket) {

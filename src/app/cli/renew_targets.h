@@ -28,4 +28,8 @@ namespace shoal::app {
 /// Returns true if the shoal at `socket` is too old to support `shoal renew`.
 [[nodiscard]] bool lacks_renew(const Client& client, const std::string& socket);
 
+/// Begins a reload that brings the variables of the task's unit, as admin::encode_variables() has written them.
+[[nodiscard]] Result<admin::RenewReport> ask_to_reload(Client& client, const std::string& task, std::uint64_t id,
+                                                       std::string_view variables);
+
 }  // namespace shoal::app

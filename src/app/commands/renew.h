@@ -117,9 +117,12 @@ inline int run(const Options& options, CommandContext& context) {
   if (how.is_reload) {
     const auto pid = static_cast<pid_t>(options.reload_pid);
     how.probation = kProbationOfOlderTasks;
-    // systemd runs this command in the unit's WorkingDirectory, which is the root unless the unit names another one.
-    if (reactor::environment_variable("MAINPID") == std::to_string(pid)) how.unit_directory = reactor::real_path(".");
-    if (how.unit_directory.size() < 2) how.unit_directory.clear();
+    if (reactor::environment_variable("MAINPID") == std::to_string(pid)) {
+      // systemd runs this command in the unit's WorkingDirectory, which is the root unless the unit names another one.
+      if (const std::string directory = reactor::real_path("."); directory.size() > 1) how.unit_directory = directory;
+      reactor::give_dynamic_user_a_home();  // The task has done the same.
+      how.variables = admin::encode_variables(reactor::environment());
+    }
     SystemHost host;
     const config::Loaded no_settings;
     Client client(host, no_settings, context.format());

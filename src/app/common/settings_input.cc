@@ -58,9 +58,12 @@ config::Loaded SettingsInput::load(config::Sources sources) {
   const std::string& path = sources.file_name;
   if (path.empty()) return load_for_host(sources);
   if (is_stream_) {
-    return refused_input(path,
-                         "is a pipe or a descriptor and cannot be read again; restart shoal to change its settings, or "
-                         "name a regular file after -c");
+    config::Loaded refused =
+        refused_input(path,
+                      "is a pipe or a descriptor and cannot be read again; restart shoal to change its settings, or "
+                      "name a regular file after -c");
+    refused.is_file_spent = true;
+    return refused;
   }
   if (auto text = read(path); text.ok()) {
     sources.file_text = std::move(text.value());

@@ -192,10 +192,8 @@ void TrustSettings::complete(Loaded& loaded) const {
   }
   if (!grant || config.role != Role::kTask) return;
   if (!config.gossip.enabled) return add_warning(loaded, problem_with(*source_, "has no effect: gossip is off"));
-  for (const config::TaskBackend& backend : backends_of(config.task)) {
-    const std::string objection = trust::objection_to(*grant, backend.pool, backend.routes);
-    if (!objection.empty()) add_warning(loaded, {{}, "trust.token", objection});
-  }
+  const std::string objection = objection_of_token(config);
+  if (!objection.empty()) add_warning(loaded, {{}, "trust.token", objection});
 }
 
 void refuse_forgotten_requirement(Loaded& loaded) {
@@ -206,6 +204,16 @@ void refuse_forgotten_requirement(Loaded& loaded) {
                            "trust.require_token",
                            "trust.require_token is not set, but this proxy has required tokens before; add "
                            "--require-token, or --require-token=false to trust any member"});
+}
+
+std::string objection_of_token(const config::Config& config) {
+  const std::optional<trust::Grant> grant = own_grant(config.trust);
+  if (!grant || !config.gossip.enabled) return {};
+  for (const config::TaskBackend& backend : backends_of(config.task)) {
+    std::string objection = trust::objection_to(*grant, backend.pool, backend.routes);
+    if (!objection.empty()) return objection;
+  }
+  return {};
 }
 
 std::optional<trust::Grant> own_grant(const config::Trust& settings) {

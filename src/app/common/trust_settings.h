@@ -60,4 +60,7 @@ void refuse_forgotten_requirement(config::Loaded& loaded);
 /// Removes the variables that give more rights than a task needs, from the environment of a command that starts tasks.
 void withhold_operators_rights(const config::Loaded& loaded, std::vector<std::string>& environment);
 
+/// Says which of a task's routes or backends its token does not allow, or returns an empty string.
+[[nodiscard]] std::string objection_of_token(const config::Config& config);
+
 }  // namespace shoal::app

@@ -89,7 +89,10 @@ admin::SidecarReport ReportResponder::report_routes(std::string_view question, s
   const bool is_about_one = removes || question.starts_with(admin::kAskRoute);
   const bool looks_up = question.starts_with(admin::kAskLookup);
   const std::optional<admin::MaintenanceRequest> maintenance = admin::parse_maintenance_question(question);
-  if (!is_about_one && !looks_up && !maintenance && question != admin::kAskRoutes)
+  std::optional<route::Proposal> proposal;
+  if (question.starts_with(admin::kAskProposal))
+    proposal = route::parse_proposal(question.substr(admin::kAskProposal.size()));
+  if (!is_about_one && !looks_up && !maintenance && !proposal && question != admin::kAskRoutes)
     return {{}, "its version of shoal is too old for this question", false, ErrorKind::kTooOld};
   // The settings of a proxy are not known to the cluster. Without tokens, the options that tasks declare are.
   const auto hide_secrets = [this](admin::RouteRow& row) {
@@ -100,6 +103,10 @@ admin::SidecarReport ReportResponder::report_routes(std::string_view question, s
   report.keeps_routes = true;
   if (maintenance) {
     routes_->change_maintenance(*maintenance, from, report);
+    return report;
+  }
+  if (proposal) {
+    routes_->review(*std::move(proposal), report);
     return report;
   }
   if (looks_up) {

@@ -34,6 +34,8 @@ class RouteOwner {
   [[nodiscard]] virtual std::string remove_route(std::string_view route) = 0;
   /// Returns the reason, if any, why `remove_route` would fail. Does not remove the route.
   [[nodiscard]] virtual route::Router::Objection objection_to_removal(std::string_view route) const = 0;
+  /// Sets `proposal` and `refusal` in `out`, and changes nothing.
+  virtual void review(route::Proposal proposal, admin::SidecarReport& out) const = 0;
   /// Carries out the request's wish, if it has one, and sets `maintenance` and `refusal` in `out`. `from` identifies
   /// the client in the log.
   virtual void change_maintenance(const admin::MaintenanceRequest& request, std::string_view from,

@@ -141,6 +141,8 @@ class GossipDriver final {
   void close();
   /// Reads the keyring file anew.
   void reload_keys() { keys_.reload(runner_); }
+  /// Returns true if `key` is the primary key, which `shoal keys` may have changed since the start.
+  [[nodiscard]] bool encrypts_with(Bytes key) const { return started() && node().keyring().is_primary(key); }
   void decrypt_also_with(Bytes key) { runner_.node().decrypt_also_with(key); }
   /// Seeds and gossip.allow may have changed.
   void settings_changed();

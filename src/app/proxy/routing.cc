@@ -91,12 +91,16 @@ bool Routing::on_response(std::uint64_t token, std::string_view from, Bytes payl
 }
 
 void Routing::on_announcement(std::string_view node, Bytes payload) {
-  const std::optional<route::Declaration> routes = announce::decode_announced_routes(payload);
-  const std::optional<announce::Announcement> said = routes ? announce::decode_announcement(payload) : std::nullopt;
+  const std::optional<announce::Announcement> said = announce::decode_announcement(payload);
   // An answer without a port need not name its backend, so its routes could be stored for another service's backend.
-  if (!routes || !said || said->port == 0) return;
+  if (!said || said->port == 0) return;
+  const std::optional<route::Declaration> routes = announce::decode_announced_routes(payload);
+  // A task has given up its routes only if it says so, and this payload may not even be an announcement.
+  if (!routes && (said->role.has_routes || said->generation.start_id == 0)) return;
   const std::string_view backend = said->pool.empty() ? config_.haproxy.backend : said->pool.view();
-  route_service_->on_declared({std::string(node), std::string(backend), said->generation.start_id}, *routes);
+  route_service_->on_declared({std::string(node), std::string(backend), said->generation.start_id},
+                              routes.value_or(route::Declaration{}),
+                              {said->generation.seq, announce::has_routes_on_trial(payload)});
 }
 
 void Routing::poll(bool awaits_etcd) {

@@ -62,6 +62,9 @@ class Routing final : public RouteOwner {
   [[nodiscard]] route::Router::Objection objection_to_removal(std::string_view route) const override {
     return router_.objection_to_removal(route);
   }
+  void review(route::Proposal proposal, admin::SidecarReport& out) const override {
+    route_service_->review(std::move(proposal), out);
+  }
   void change_maintenance(const admin::MaintenanceRequest& request, std::string_view from,
                           admin::SidecarReport& out) override;
   // The next two methods add to the sidecar's reports what only the routes can tell.

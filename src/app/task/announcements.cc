@@ -10,18 +10,21 @@ namespace {
 
 static_assert(config::kTaskBackendsMax <= announce::AnnouncerSet::kBackendsMax);
 
+announce::BackendRole role_in(const config::Config& config, const config::TaskBackend& backend) {
+  const config::Service& service = config.task.services[backend.service];
+  return {.is_backup = backend.is_backup,
+          .is_alternative = config::is_alternative(config.health, backend.pool),
+          .has_routes = !backend.routes.empty(),
+          .speaks_http2 = service.speaks_http2(),
+          .has_only_options = !backend.routes.empty() && backend.routes.routes.empty(),
+          .is_protected = backend.routes.is_protected(),
+          .speaks_tls = service.speaks_tls()};
+}
+
 std::vector<announce::AnnouncerSet::Target> announce_targets(const config::Config& config) {
   std::vector<announce::AnnouncerSet::Target> targets;
   for (const config::TaskBackend& backend : backends_of(config.task)) {
-    const config::Service& service = config.task.services[backend.service];
-    const announce::BackendRole role{.is_backup = backend.is_backup,
-                                     .is_alternative = config::is_alternative(config.health, backend.pool),
-                                     .has_routes = !backend.routes.empty(),
-                                     .speaks_http2 = service.speaks_http2(),
-                                     .has_only_options = !backend.routes.empty() && backend.routes.routes.empty(),
-                                     .is_protected = backend.routes.is_protected(),
-                                     .speaks_tls = service.speaks_tls()};
-    targets.push_back({backend.service, backend.pool, role});
+    targets.push_back({backend.service, backend.pool, role_in(config, backend)});
   }
   return targets;
 }
@@ -44,10 +47,16 @@ void Announcements::on_sidecar(std::string_view name, const Endpoint& where, Mem
   apply(set_.on_sidecar(loop_.now(), name, where, status, version));
 }
 
+void Announcements::set_routes(std::size_t backend, const route::Declaration& routes, bool is_on_trial) {
+  declared_[backend].routes = routes;
+  on_trial_[backend] = is_on_trial;
+  apply(set_.set_role(loop_.now(), backend, role_in(config_, declared_[backend])));
+}
+
 Bytes Announcements::completed(Bytes announcement, std::string_view backend, MutableBytes memory) const {
-  for (const config::TaskBackend& one : declared_) {
-    if (one.pool != backend || one.routes.empty()) continue;
-    announcement = announce::with_routes(announcement, one.routes, memory);
+  for (std::size_t i = 0; i < declared_.size(); ++i) {
+    if (declared_[i].pool != backend || (declared_[i].routes.empty() && !on_trial_[i])) continue;
+    announcement = announce::with_routes(announcement, declared_[i].routes, memory, on_trial_[i]);
   }
   if (rules_ == nullptr || rules_->all().empty()) return announcement;
   return announce::with_rules(announcement, share::page_for(*rules_, backend), memory);

@@ -3,6 +3,7 @@
 // events.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -38,6 +39,8 @@ class Announcements {
   }
   void on_ask_failed(std::uint64_t token) { apply(set_.on_send_failed(loop_.now(), token)); }
   void repeat() { apply(set_.repeat(loop_.now())); }
+  /// Announces the routes that a reload has given the backend, which is an index into config::backends_of().
+  void set_routes(std::size_t backend, const route::Declaration& routes, bool is_on_trial);
   /// `service` is an index into config::Task::services. If `port` has changed, the sidecars start to move the service's
   /// traffic to the new port.
   void set_ready(std::size_t service, std::uint16_t port, std::uint16_t weight, WarmUp warm_up) {
@@ -72,7 +75,8 @@ class Announcements {
   const config::Config& config_;
   Log& log_;
   GossipDriver& gossip_;
-  const std::vector<config::TaskBackend> declared_;
+  std::vector<config::TaskBackend> declared_;
+  std::bitset<announce::AnnouncerSet::kBackendsMax> on_trial_;  // A bit is set while a backend's routes are on trial.
   announce::AnnouncerSet set_;
   const share::RuleBook* rules_ = nullptr;
   HeldLifelines lifelines_;

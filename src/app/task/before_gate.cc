@@ -16,7 +16,7 @@ BeforeGate::BeforeGate(const TaskParts& task, ProcessLog& log, TaskRenewal& rene
 
 bool BeforeGate::start() {
   if (task_.config.worker.before.empty()) return false;
-  settings_.on_start(0, false);
+  settings_.on_preparation(false);
   run_command(releases_.try_present());
   return true;
 }
@@ -31,12 +31,17 @@ std::uint32_t BeforeGate::request(Asker asker) {
   return queued_.number;
 }
 
-void BeforeGate::withdraw(std::uint32_t run) { --(is_running(run) ? running_ : queued_).requests; }
+void BeforeGate::withdraw(std::uint32_t run) {
+  --(is_running(run) ? running_ : queued_).requests;
+  if (!is_running(run) && queued_.requests == 0) settings_.on_cancelled();
+  handler_.on_idle();
+}
 
 void BeforeGate::follow() {
   if (task_.supervisor.is_stopping()) command_.stop();
   // The requests may have been withdrawn after the command has succeeded.
   if (!is_first_ && !renewal_.renewer().is_renewing()) is_prepared_ = false;
+  if (!is_first_ && !is_prepared_ && !command_.is_running() && settings_.drop_preparation()) handler_.on_idle();
   task_.supervisor.set_always_restarts(!is_first_ && (command_.is_running() || is_prepared_));
   if (is_due()) timer_.at(task_.loop.now());
 }
@@ -52,7 +57,7 @@ bool BeforeGate::is_due() const {
 void BeforeGate::begin_queued() {
   if (!is_due()) return;
   running_ = std::exchange(queued_, {queued_.number + 1});
-  settings_.on_start(0, true);
+  settings_.on_preparation(true);
   const config::Worker launch = releases_.try_present();
   launch.before.empty() ? pass() : run_command(launch);
 }
@@ -71,6 +76,7 @@ void BeforeGate::on_ended(const BeforeCommand::Result& result) {
   }
   result.exit_code == 0 ? pass() : handler_.on_failed(running_.number, result);
   follow();
+  handler_.on_idle();
 }
 
 void BeforeGate::pass() {
@@ -88,8 +94,12 @@ config::Worker BeforeGate::on_spawn(std::uint32_t generation) {
   const bool is_renewal = renewal_.is_new(generation);
   const bool is_prepared = (is_first || is_renewal) && std::exchange(is_prepared_, false);
   const bool has_command = !task_.config.worker.before.empty() || command_.is_running();
-  if (!is_first && !is_renewal && has_command) return releases_.good();
-  if (!is_prepared) settings_.on_start(generation, is_renewal);
+  const std::uint32_t serving = task_.supervisor.generation();
+  if (!is_first && !is_renewal && has_command) {
+    settings_.on_restart_with_good(generation, serving);
+    return releases_.good();
+  }
+  settings_.on_start(generation, is_renewal, serving);
   if (!is_first && !is_renewal) return releases_.restart_present(generation);
   config::Worker launch = is_prepared ? releases_.tried() : releases_.try_present();
   if (is_first) releases_.on_passed();

@@ -32,6 +32,8 @@ class BeforeGate {
     std::function<void(std::uint32_t run, const BeforeCommand::Result& result)> on_failed;
     /// The command has ended in a task that stops.
     std::function<void()> on_stopped;
+    /// A run has ended, or its requests were withdrawn. The settings of a reload may have been undone.
+    std::function<void()> on_idle;
   };
 
   BeforeGate(const TaskParts& task, ProcessLog& log, TaskRenewal& renewal, WorkerSettings& settings,

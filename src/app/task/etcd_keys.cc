@@ -82,6 +82,12 @@ void EtcdKeys::set_tags(std::span<const config::Tag> tags) {
   drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.set_tags(now, pairs); });
 }
 
+void EtcdKeys::set_routes(std::size_t backend, const route::Declaration& routes, bool is_on_trial) {
+  if (backend >= keys_.size()) return;
+  keys_[backend]->key().set_routes(loop_.now(), routes, is_on_trial);
+  keys_[backend]->settle();
+}
+
 void EtcdKeys::depart(EtcdRegistrar::Depart how) {
   drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.depart(now, how); });
 }

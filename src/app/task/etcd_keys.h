@@ -39,6 +39,8 @@ class EtcdKeys {
   void move_to(const IpAddress& addr);
   /// Sets the operator's tags. They are written to etcd only if the values are in JSON format.
   void set_tags(std::span<const config::Tag> tags);
+  /// See Announcements::set_routes.
+  void set_routes(std::size_t backend, const route::Declaration& routes, bool is_on_trial);
   void depart(EtcdRegistrar::Depart how);
   /// If `holds` is true and the task leaves rotation temporarily, the sidecars are asked to queue requests for longer
   /// than usual until the task returns.

@@ -1,5 +1,6 @@
 #include "app/task/renew_handler.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -14,6 +15,8 @@ namespace {
 /// because polling for a discarded entry yields RenewState::kForgotten.
 constexpr std::size_t kRenewRequestsKept = 256;
 constexpr std::size_t kRenewReportsKept = 8;
+// Linux gives a process 2 MiB of variables by default, and base64 adds a third.
+constexpr std::size_t kVariablesTextMax = std::size_t{4} << 20U;
 
 std::string renewal_step_text(task::RenewalStage stage) {
   switch (stage) {
@@ -74,6 +77,7 @@ admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std:
   }
   if (request.action == RenewAction::kPoll || request.action == RenewAction::kUndo) return {RenewState::kForgotten};
   if (task_.is_stopping()) return {RenewState::kStopping, std::string(admin::kTaskIsStopping)};
+  take_variables(request);
   if (config_.task.attach && request.action != RenewAction::kReload) {
     return {RenewState::kRefused, "it is attached to a server that shoal did not start (task.attach)",
             "run `shoal drain NAME --wait`, restart the server yourself, and run `shoal ready NAME`"};
@@ -86,7 +90,8 @@ admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std:
             .forwards_reload = config_.worker.forwards_hup_by_choice ? std::optional(true) : std::nullopt};
   }
   if (requests_.size() == kRenewRequestsKept) requests_.erase(requests_.begin());
-  requests_.push_back(begin(request, from));
+  requests_.push_back({.id = request.id, .is_reload = request.action == RenewAction::kReload});
+  requests_.back().is_reload ? begin_reload(request, std::string(from)) : renew(requests_.back(), from);
   return report_on(requests_.back());
 }
 
@@ -94,29 +99,50 @@ void RenewHandler::take_back(Request& request) {
   if (request.run != 0) {
     request.is_withdrawn = task_.before.is_pending(request.run);
     if (request.is_withdrawn) task_.before.withdraw(request.run);
-    return;
+  } else if (request.generation != 0) {
+    request.is_withdrawn = task_.withdraw(request.generation);
+    if (!request.is_withdrawn) task_.undo(request.generation);
   }
-  request.is_withdrawn = task_.withdraw(request.generation);
-  if (!request.is_withdrawn) task_.undo(request.generation);
 }
 
-RenewHandler::Request RenewHandler::begin(const admin::RenewRequest& request, std::string_view from) {
-  const bool is_reload = request.action == admin::RenewAction::kReload;
-  const bool renews = !config_.task.attach && !(is_reload && config_.worker.forwards_hup_by_choice);
-  Request out{request.id};
-  if (is_reload) {
-    task_.reread(renews);
-    out.unapplied = task_.settings.unapplied(renews);
+void RenewHandler::take_variables(const admin::RenewRequest& request) {
+  if (!request.variables) return;
+  const std::size_t at = request.variables_at.value_or(0);
+  if (at == 0) variables_of_ = request.id;
+  if (variables_of_ != request.id || at > variables_.size() || at > kVariablesTextMax) {
+    variables_of_ = 0;
+    return;
   }
-  if (renews) {
-    log_.info("an operator wants a new worker", {{"asked_by", from}});
-    task_.limits.on_renewal_request(task_.now());
-    out.run = task_.before.request(is_reload ? BeforeGate::Asker::kReload : BeforeGate::Asker::kCommand);
-    if (out.run == 0) out.generation = task_.request();
-  } else if (!config_.task.attach) {
-    task_.forward_hup();
+  variables_.resize(at);
+  variables_.append(*request.variables);
+}
+
+void RenewHandler::begin_reload(const admin::RenewRequest& request, const std::string& from) {
+  const bool renews = !config_.task.attach && !config_.worker.forwards_hup_by_choice;
+  const auto done = [this, id = request.id, from, renews](const TaskReload::Result& result) {
+    const auto known =
+        std::find_if(requests_.begin(), requests_.end(), [id](const Request& one) { return one.id == id; });
+    if (known == requests_.end()) return;
+    known->reload = result;
+    if (!result.refusal.empty() || config_.task.attach) return;
+    task_.on_reload();
+    renews ? renew(*known, from) : task_.forward_hup();
+  };
+  std::optional<std::vector<std::string>> variables;
+  if (request.variables) {
+    const std::string text = std::exchange(variables_, {});
+    if (std::exchange(variables_of_, 0) == request.id) variables = admin::decode_variables(text);
+    if (!variables) return done({"the unit's variables have not arrived whole", "reload again"});
   }
-  return out;
+  task_.limits.on_renewal_request(task_.now());
+  task_.reload.request({.is_strict = true, .renews = renews, .variables = std::move(variables), .done = done});
+}
+
+void RenewHandler::renew(Request& request, std::string_view from) {
+  log_.info("an operator wants a new worker", {{"asked_by", from}});
+  task_.limits.on_renewal_request(task_.now());
+  request.run = task_.before.request(request.is_reload ? BeforeGate::Asker::kReload : BeforeGate::Asker::kCommand);
+  if (request.run == 0) request.generation = task_.request();
 }
 
 admin::RenewReport RenewHandler::report_on(const Request& request) const {
@@ -126,12 +152,36 @@ admin::RenewReport RenewHandler::report_on(const Request& request) const {
             .old_worker_serves = true,
             .is_undone = true};
   }
-  admin::RenewReport report = request.run != 0 ? report_on_run(request.run) : report_on(request.generation);
+  if (request.reload && !request.reload->refusal.empty()) {
+    return {admin::RenewState::kRefused, request.reload->refusal, request.reload->fix};
+  }
+  admin::RenewReport report{admin::RenewState::kRunning, "checking the changed routes"};
+  if (request.reload || !request.is_reload) {
+    report = request.run != 0 ? report_on_run(request.run) : report_on(request.generation);
+  }
+  if (request.reload) report = with_reload(std::move(report), *request.reload);
   if (report.state == admin::RenewState::kRunning) report.limit_ms = to_ms(renewal_limit(config_));
   if (report.state == admin::RenewState::kReloaded && !config_.worker.before.empty())
     report.reason += "; worker.before has not run, because only a renewal runs it";
-  if (report.state != admin::RenewState::kRunning && !request.unapplied.empty())
-    report.unapplied = (report.unapplied ? *report.unapplied + "; " : "") + request.unapplied;
+  return report;
+}
+
+admin::RenewReport RenewHandler::with_reload(admin::RenewReport report, const TaskReload::Result& reload) const {
+  using admin::RenewState;
+  if (report.state == RenewState::kRunning) return report;
+  const auto add = [&report](const std::string& note) {
+    if (!note.empty()) report.unapplied = (report.unapplied ? *report.unapplied + "; " : "") + note;
+  };
+  if (reload.changes_routes && !task_.is_stopping()) {
+    if (task_.reload.is_changing_routes())
+      return {RenewState::kRunning, "waiting for the proxies to confirm the routes"};
+    const RouteChange::Outcome& routes = task_.reload.route_outcome();
+    if (!routes.fault.empty()) report.route_fault = routes.fault;
+    add(routes.note);
+  }
+  if (report.state == RenewState::kFailed) return report;
+  report.applied = reload.applied;
+  add(reload.unapplied);
   return report;
 }
 
@@ -199,7 +249,7 @@ void RenewHandler::reject(Ended& ended) {
   admin::RenewReport& report = ended.report;
   const std::string keys = task_.settings.on_rejected(report.reason);
   if (!keys.empty())
-    report.unapplied = "the task has gone back to its previous " + keys + "; only a reload tries the new values again";
+    report.unapplied = "the task has undone the changes to " + keys + "; only a reload tries them again";
   task_.releases.on_rejected(ended.generation, !keys.empty());
   task_.releases.describe(report);
 }

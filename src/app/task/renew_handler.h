@@ -13,6 +13,7 @@
 #include "app/control/renew_api.h"
 #include "app/task/before_gate.h"
 #include "app/task/port_witness.h"
+#include "app/task/task_reload.h"
 #include "app/task/time_limits.h"
 #include "app/task/worker_releases.h"
 #include "app/task/worker_settings.h"
@@ -42,8 +43,8 @@ class RenewHandler {
     std::function<bool()> has_seen_requests;
     std::function<std::uint32_t()> crashes;
     WorkerSettings& settings;
-    /// Rereads the settings and the keyring. `renews` is true if a request for a fresh worker follows.
-    std::function<void(bool renews)> reread;
+    TaskReload& reload;
+    std::function<void()> on_reload;  // See TaskRenewal::on_reload.
     std::function<void()> forward_hup;
     /// Returns the port that is announced for this service.
     std::function<std::uint16_t(std::size_t service)> port;
@@ -68,10 +69,11 @@ class RenewHandler {
   struct Request {
     std::uint64_t id = 0;
     std::uint32_t generation = 0;  // This is 0 if the request only reloaded settings and needed no new worker.
-    std::string unapplied{};       // See admin::RenewReport::unapplied.
+    bool is_reload = false;
+    std::optional<TaskReload::Result> reload{};  // This is empty until the reload has applied or refused the settings.
     bool is_withdrawn = false;
-    std::uint32_t run =
-        0;  // The request gets its generation when this run of worker.before succeeds, and this is 0 then.
+    // The request gets its generation when this run of worker.before succeeds, and this is 0 then.
+    std::uint32_t run = 0;
   };
   struct Ended {
     std::uint32_t generation = 0;
@@ -80,7 +82,11 @@ class RenewHandler {
   };
 
   [[nodiscard]] admin::RenewReport answer(const admin::RenewRequest& request, std::string_view from);
-  [[nodiscard]] Request begin(const admin::RenewRequest& request, std::string_view from);
+  void take_variables(const admin::RenewRequest& request);
+  void begin_reload(const admin::RenewRequest& request, const std::string& from);
+  void renew(Request& request, std::string_view from);
+  /// Adds what a reload has applied, and lets the report wait for its routes.
+  [[nodiscard]] admin::RenewReport with_reload(admin::RenewReport report, const TaskReload::Result& reload) const;
   [[nodiscard]] admin::RenewReport report_on(const Request& request) const;
   [[nodiscard]] admin::RenewReport report_on(std::uint32_t generation) const;
   [[nodiscard]] admin::RenewReport report_on_run(std::uint32_t run) const;
@@ -94,6 +100,8 @@ class RenewHandler {
   Task task_;
   std::vector<Request> requests_;  // `requests_` and `ended_` are ordered oldest first.
   std::vector<Ended> ended_;
+  std::uint64_t variables_of_ = 0;  // This is the id of the request that `variables_` belongs to.
+  std::string variables_;           // See admin::RenewRequest::variables.
 };
 
 }  // namespace shoal::app

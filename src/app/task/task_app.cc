@@ -22,6 +22,7 @@
 #include "app/task/renew_handler.h"
 #include "app/task/task_departure.h"
 #include "app/task/task_drain.h"
+#include "app/task/task_reload.h"
 #include "app/task/task_renewal.h"
 #include "app/task/task_services.h"
 #include "app/task/task_statements.h"
@@ -168,7 +169,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                 [this](std::uint32_t run, const BeforeCommand::Result& result) {
                   renew_handler_.on_before_failed(run, result, supervisor_.has_ready_worker());
                 },
-            .on_stopped = [this] { exit_if_done(); }};
+            .on_stopped = [this] { exit_if_done(); },
+            .on_idle = [this] { reload_.follow(); }};
   }
 
   void exit_if_done() {
@@ -314,19 +316,18 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             [&](Instant now) { supervisor_.on_stop_signal(now, signal == SIGQUIT, supervisor_out_); });
       case SIGHUP:
         service_manager_.reload_begins();  // Ends in `settle`.
-        reread(config_.worker.on_hup == config::OnHup::kRenew);
-        if (config_.worker.on_hup != config::OnHup::kRenew) return forward(SIGHUP);
         limits_.on_renewal_request(loop_.now());
-        if (before_.request(BeforeGate::Asker::kSighup) != 0) return;
-        return drive_supervisor([this](Instant) { renewal_.on_sighup(supervisor_out_); });
+        return reload_.request({.renews = config_.worker.on_hup == config::OnHup::kRenew,
+                                .done = [this](const TaskReload::Result&) { pass_sighup_on(); }});
       default: return forward(signal);
     }
   }
 
-  void reread(bool renews) {
-    if (settings_.reread(log_)) gossip_.settings_changed();
-    worker_settings_.on_reread(renews);
-    if (!config_.gossip.keyring_file.empty()) gossip_.reload_keys();
+  void pass_sighup_on() {
+    if (config_.worker.on_hup != config::OnHup::kRenew) return forward(SIGHUP);
+    limits_.on_renewal_request(loop_.now());
+    if (before_.request(BeforeGate::Asker::kSighup) != 0) return;
+    drive_supervisor([this](Instant) { renewal_.on_sighup(supervisor_out_); });
   }
 
   void forward(int signal) {
@@ -415,6 +416,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   // The supervisor's effects wait in line: carrying one out may be an input again (a worker that cannot be started).
   template <typename F>
   void drive_supervisor(F&& f) {
+    follow_settings(supervisor_, renewal_.renewer(), config_.worker);
     f(loop_.now());
     resume_for_drain();
     renewal_.follow(supervisor_out_);
@@ -430,6 +432,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     while (const auto ended = renewal_.renewer().take_outcome())
       renew_handler_.on_ended(*ended, renewal_.trouble_of(*ended));
     end_renewal_without_result();
+    reload_.follow();
     if (std::exchange(carrying_out_, true)) return;
     while (!effects_.empty()) carry_out(effects_.pop());
     statements_.say_if_worker_changed();
@@ -538,7 +541,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             .withdraw =
                 [this](std::uint32_t ticket) {
                   bool is_withdrawn = false;
-                  drive_supervisor([&](Instant) { is_withdrawn = renewal_.withdraw(ticket); });
+                  drive_supervisor([&](Instant) {
+                    is_withdrawn = renewal_.withdraw(ticket);
+                    if (is_withdrawn) worker_settings_.on_cancelled();
+                  });
                   return is_withdrawn;
                 },
             .undo =
@@ -554,11 +560,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             .has_seen_requests = [this] { return renewal_.has_seen_requests(); },
             .crashes = [this] { return crashes_; },
             .settings = worker_settings_,
-            .reread =
-                [this](bool renews) {
-                  reread(renews);
-                  renewal_.on_reload();
-                },
+            .reload = reload_,
+            .on_reload = [this] { renewal_.on_reload(); },
             .forward_hup = [this] { forward(SIGHUP); },
             .port = [this](std::size_t service) { return services_.port(service); },
             .last_output = [this] { return workers_->last_output(); },
@@ -566,6 +569,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             .releases = releases_,
             .limits = limits_,
             .now = [this] { return loop_.now(); }};
+  }
+
+  [[nodiscard]] bool is_renewing() {
+    return supervisor_.is_renewing() || renewal_.renewer().is_renewing() || before_.is_busy();
   }
 
   void step_renewal() {
@@ -660,9 +667,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   /// At the end of each turn: gives the supervisor what the turn has brought.
   void settle() {
     service_manager_.status(view_.take_line());
-    const bool is_renewing = supervisor_.is_renewing() || renewal_.renewer().is_renewing() || before_.is_busy();
-    if (!is_renewing) service_manager_.reload_ends();
-    service_manager_.busy_until(limits_.busy_until(is_renewing));
+    const bool is_reloading = is_renewing() || reload_.is_busy();
+    if (!is_reloading) service_manager_.reload_ends();
+    service_manager_.busy_until(limits_.busy_until(is_reloading));
     const HealthNews news = std::exchange(health_news_, {});
     if (news.generation != 0 && news.generation == supervisor_.generation()) {
       drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
@@ -750,6 +757,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   WorkerReleases releases_{config_, log_};
   BeforeGate before_{parts_, process_log_, renewal_, worker_settings_, releases_, before_handler()};
   TimeLimits limits_{config_, supervisor_};
+  TaskReload reload_{parts_,
+                     {settings_, worker_settings_, gossip_, control_, [this] { return is_renewing(); },
+                      [this] { return wish_ != announce::Wish::kNone; }}};
   RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.

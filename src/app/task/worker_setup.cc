@@ -38,4 +38,9 @@ task::Supervisor::Options supervisor_options(const config::Config& config) {
   return options;
 }
 
+void follow_settings(task::Supervisor& supervisor, task::Renewer& renewer, const config::Worker& worker) {
+  supervisor.set_start_rules(worker.ready_timeout, restart_of(worker.restart));
+  renewer.set_probation(worker.probation);
+}
+
 }  // namespace shoal::app

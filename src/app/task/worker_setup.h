@@ -8,6 +8,7 @@
 #include "app/worker/worker.h"
 #include "config/config.h"
 #include "reactor/loop.h"
+#include "task/renewer.h"
 #include "task/supervisor.h"
 
 namespace shoal::app {
@@ -17,5 +18,7 @@ namespace shoal::app {
                                                   Rng rng, WorkerHandler& handler);
 
 [[nodiscard]] task::Supervisor::Options supervisor_options(const config::Config& config);
+/// Passes on those settings of the supervisor and the renewer that a reload may have changed.
+void follow_settings(task::Supervisor& supervisor, task::Renewer& renewer, const config::Worker& worker);
 
 }  // namespace shoal::app

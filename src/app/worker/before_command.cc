@@ -62,6 +62,7 @@ shoal::Result<pid_t> BeforeCommand::spawn(const config::Worker& launch, std::spa
   CheckContext context;
   context.directory = launch.dir;
   context.variables = launch.env;
+  context.inherited = launch.inherited;
   task::WorkerSurroundings around = context.describe(config_, sockets, advertised);
   around.output_is_read = launch.log == config::WorkerLog::kWrap;
   if (!output_) output_.emplace(loop_, launch.log, log_, 1);

@@ -27,14 +27,20 @@ ServicePorts::ServicePorts(const config::Config& config) : config_(config), all_
 }
 
 Result<void> ServicePorts::open() {
-  GenerationPorts& first = all_[0];
-  for (std::size_t i = 0; i < size(); ++i) {
-    if (auto bound = bind_anew(i, first.given[i]); !bound.ok()) return bound;
-  }
-  first.used = first.given;
+  Result<void> bound = bind_first_ports(all_[0]);
   settle();
+  return bound;
+}
+
+Result<void> ServicePorts::bind_first_ports(GenerationPorts& ports) const {
+  ports.given = ports.used = std::vector(size(), ServiceSocket(config_.worker.socket));
+  for (std::size_t i = 0; i < size(); ++i) {
+    if (auto bound = bind_anew(i, ports.given[i]); !bound.ok()) return bound;
+  }
+  ports.used = ports.given;
+  ports.offered.reset();
   if (!config::may_ignore_socket(config_) || size() > 1 || has_fixed_port(config_.task.services[0])) return {};
-  return bind_anew(0, first.offered.emplace(config::WorkerSocket::kReserve));
+  return bind_anew(0, ports.offered.emplace(config::WorkerSocket::kReserve));
 }
 
 Result<void> ServicePorts::bind_anew(std::size_t service, ServiceSocket& socket) const {
@@ -67,16 +73,34 @@ task::RenewalWay ServicePorts::renewal_way() const {
   return sockets_[0].is_passed() || wanted == config::WorkerRenewal::kOverlap ? Way::kSameSocket : Way::kStopFirst;
 }
 
-Result<void> ServicePorts::prepare(std::uint32_t generation, bool overlaps, bool own_port) {
+Result<void> ServicePorts::prepare(std::uint32_t generation, const std::vector<std::string>& command, bool overlaps,
+                                   bool own_port) {
   GenerationPorts& before = all_[index_of(serving_)];
   const bool all_are_passed =
       std::all_of(before.given.begin(), before.given.end(), [](const ServiceSocket& one) { return one.is_passed(); });
+  const bool may_pass = may_pass_again_ || !config::may_ignore_socket(config_);
+  const bool is_new_command = before.was_ready && command != before.command && may_pass;
+  const bool moves = overlaps && renewal_way() == task::RenewalWay::kNewPort;
+  const bool needs_own_ports = moves && (own_port || !before.used[0].is_passed());
+  const bool is_untried = !before.was_ready || (is_new_command && (!overlaps || needs_own_ports));
   // A worker that fails with inherited sockets is retried with ports that it binds itself. If that retry failed too,
   // the inherited sockets were not the cause, so go back to passing them.
-  if (!before.was_ready && may_pass_again_ && config_.worker.gets_socket() && !all_are_passed) {
+  if (is_untried && !needs_own_ports && may_pass && config_.worker.gets_socket() && !all_are_passed) {
     if (auto passed = reopen_all(before, config_.worker.socket); !passed.ok()) return passed;
   }
-  GenerationPorts next{generation, before.given, before.offered, {}};
+  GenerationPorts next{generation, before.given, before.offered, {}, command, is_untried};
+  const bool starts_afresh = is_new_command && needs_own_ports;
+  if (auto bound = starts_afresh ? bind_first_ports(next) : replace_used_ports(next, overlaps, own_port); !bound.ok()) {
+    return bound;
+  }
+  for (ServiceSocket& socket : next.given) socket.before_worker();
+  next.used = next.given;
+  all_.push_back(std::move(next));
+  return {};
+}
+
+Result<void> ServicePorts::replace_used_ports(GenerationPorts& next, bool overlaps, bool own_port) const {
+  const GenerationPorts& before = serving();
   const bool moves = overlaps && renewal_way() == task::RenewalWay::kNewPort;
   for (std::size_t i = 0; i < size(); ++i) {
     // If the previous worker ignored its inherited socket, give the next worker a fresh socket. The old socket's accept
@@ -88,11 +112,8 @@ Result<void> ServicePorts::prepare(std::uint32_t generation, bool overlaps, bool
   if (next.offered && !next.given[0].is_passed()) {
     next.offered = next.given[0];
   } else if (next.offered && overlaps) {
-    if (auto bound = bind_anew(0, *next.offered); !bound.ok()) return bound;
+    return bind_anew(0, *next.offered);
   }
-  for (ServiceSocket& socket : next.given) socket.before_worker();
-  next.used = next.given;
-  all_.push_back(std::move(next));
   return {};
 }
 
@@ -102,16 +123,18 @@ Result<void> ServicePorts::reopen_all(GenerationPorts& ports, config::WorkerSock
     if (auto opened = socket.reopen_as(how); !opened.ok()) result = std::move(opened);
   }
   ports.used = ports.given;
-  std::copy(ports.used.begin(), ports.used.end(), sockets_.begin());
+  if (ports.generation == serving_) std::copy(ports.used.begin(), ports.used.end(), sockets_.begin());
   return result;
 }
 
 Result<void> ServicePorts::reserve_instead(std::uint32_t generation, config::WorkerSocket how, bool may_choose) {
-  Result<void> reserved = reopen_all(all_[index_of(serving_)], how);
-  for (ServiceSocket& socket : sockets_) socket.before_worker();
   GenerationPorts& ports = all_[index_of(generation)];
-  ports.given = ports.used = sockets_;
-  ports.offered = may_choose && ports.offered ? std::optional(sockets_[0]) : std::nullopt;
+  // If the serving generation has the same sockets, its copies must be closed too.
+  GenerationPorts& owner = ports.given[0].bound() == serving().given[0].bound() ? all_[index_of(serving_)] : ports;
+  Result<void> reserved = reopen_all(owner, how);
+  for (ServiceSocket& socket : owner.given) socket.before_worker();
+  ports.given = ports.used = owner.given;
+  ports.offered = may_choose && ports.offered ? std::optional(ports.given[0]) : std::nullopt;
   return reserved;
 }
 

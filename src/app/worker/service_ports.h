@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "app/worker/service_socket.h"
@@ -26,6 +27,8 @@ struct GenerationPorts {
   // The worker actually accepts connections on these sockets. They equal `given`, except that used[0] may be the
   // offered port or a port of the worker's own choice.
   std::vector<ServiceSocket> used;
+  std::vector<std::string> command{};
+  bool is_untried = false;  // True if no worker with this command has shown which kind of socket it needs.
   bool was_ready = false;
   bool is_gone = false;
   bool is_released = false;
@@ -58,8 +61,9 @@ class ServicePorts {
 
   /// Chooses the ports for a generation that is about to start. `overlaps` is true if the serving generation is still
   /// running. If the serving generation uses a passed socket, the two then share it, unless `own_port` is set and the
-  /// settings allow a new port.
-  [[nodiscard]] Result<void> prepare(std::uint32_t generation, bool overlaps, bool own_port);
+  /// settings allow a new port. A new `command` gets the sockets of a first start, unless it has to share them.
+  [[nodiscard]] Result<void> prepare(std::uint32_t generation, const std::vector<std::string>& command, bool overlaps,
+                                     bool own_port);
   /// Closes the passed sockets and reserves their ports, so that the worker can bind them itself.
   /// If `may_choose` is true, the worker may still open a port of its own choice instead.
   /// REQUIRES: no worker has the sockets open.
@@ -79,6 +83,9 @@ class ServicePorts {
   [[nodiscard]] std::size_t index_of(std::uint32_t generation) const;
   [[nodiscard]] GenerationPorts* find(std::uint32_t generation);
   [[nodiscard]] Result<void> bind_anew(std::size_t service, ServiceSocket& socket) const;
+  [[nodiscard]] Result<void> bind_first_ports(GenerationPorts& ports) const;
+  /// Binds new ports for those of the serving generation that `next` cannot share.
+  [[nodiscard]] Result<void> replace_used_ports(GenerationPorts& next, bool overlaps, bool own_port) const;
   [[nodiscard]] Result<void> reopen_all(GenerationPorts& ports, config::WorkerSocket how);
   [[nodiscard]] bool is_over(const GenerationPorts& ports) const;
   [[nodiscard]] bool is_needed(const ServiceSocket& socket) const;

@@ -27,9 +27,9 @@ constexpr Duration kSignalsParentWithin = 1s;
 constexpr Duration kLookAtPassedSocket = 1s;
 constexpr int kExitCannotRun = 126;
 
-bool knows_its_port(const config::Config& config) {
+bool knows_its_port(const config::Config& config, const config::Worker& worker) {
   const auto is_chosen = [](const config::Service& service) { return service.listen.port != 0; };
-  return config::tells_port_to_bind(config.worker) ||
+  return config::tells_port_to_bind(worker) ||
          std::any_of(config.task.services.begin(), config.task.services.end(), is_chosen);
 }
 
@@ -122,10 +122,10 @@ void WorkerProcesses::start(std::uint32_t generation, ServicePorts& ports, IpAdd
   finder_.stop();
   ports_ = &ports;
   new_checks_.advertised = advertised;
-  const bool is_untried = config::may_ignore_socket(config_) && !ports.serving().was_ready;
-  second_start_ = {is_untried ? SecondStart::Plan::kPossible : SecondStart::Plan::kRuledOut};
   const Generation* const serving = find(ports.serving().generation);
-  const Result<void> prepared = ports.prepare(generation, serving != nullptr && !serving->exited, own_port);
+  const Result<void> prepared = ports.prepare(generation, launch_.command, serving != nullptr && !serving->exited, own_port);
+  const bool is_untried = config::may_ignore_socket(config_) && ports.of(generation).is_untried;
+  second_start_ = {is_untried ? SecondStart::Plan::kPossible : SecondStart::Plan::kRuledOut};
   if (!prepared.ok()) report_no_start({prepared.error().message, ""}, kExitCannotRun);
   if (const int code = prepared.ok() ? spawn(generation) : kExitCannotRun; code != 0) {
     ports.on_gone(generation);
@@ -145,6 +145,7 @@ int WorkerProcesses::spawn(std::uint32_t generation) {
   const WorkerOutput::Ends output = output_.open();
   new_checks_.directory.clear();
   new_checks_.variables = launch_.env;
+  new_checks_.inherited = launch_.inherited;
   if (!launch_.dir.empty()) {
     const Result<std::string> directory = reactor::resolve_directory(launch_.dir);
     if (!directory.ok()) {
@@ -177,6 +178,7 @@ int WorkerProcesses::spawn(std::uint32_t generation) {
       {.number = generation, .pid = spawned.value(), .since = loop_.now(), .directory = options.directory});
   generations_.back().mark.assign_cut(probes_.front()->mark());
   generations_.back().variables = new_checks_.variables;
+  generations_.back().inherited = new_checks_.inherited;
   watched_ = generation;
   new_checks_.serving = spawned.value();
   output_.started(spawned.value());
@@ -193,7 +195,7 @@ void WorkerProcesses::watch(std::uint32_t generation) {
   // While the old worker accepts on the same socket, the finder could not tell whether the new one takes it too.
   const bool searches = ports.offered && !(is_shared(0, probed_[0]) && ports_->serving().was_ready);
   if (searches) finder_.start(family, ports, ports_->serving(), new_checks_.advertised, port_watch_.side_ports());
-  socket_timer_.at(knows_its_port(config_) ? loop_.now() + kLookAtPassedSocket : kNever);
+  socket_timer_.at(knows_its_port(config_, launch_) ? loop_.now() + kLookAtPassedSocket : kNever);
   if (generations_.size() == 1) family.mark.clear();
   for (std::size_t i = 0; i < probed_.size(); ++i) {
     const ServiceSocket& socket = probed_[i];
@@ -324,11 +326,11 @@ bool WorkerProcesses::wants_second_start(const Generation& generation, const rea
   if (generation.accepts != 0 || status.by_signal() || went_into_background(generation, status)) return false;
   // A server that knows its port may have changed the socket's options, and then found that it wants another address.
   const bool needs_free_port = !reactor::is_nonblocking(probed_[0].listener()) &&
-                               has_code_without_reuseaddr(config_.worker.command, generation.directory);
-  if (!knows_its_port(config_) && !needs_free_port) return false;
+                               has_code_without_reuseaddr(launch_.command, generation.directory);
+  if (!knows_its_port(config_, launch_) && !needs_free_port) return false;
   second_start_ = {Plan::kDecided, needs_free_port ? Cause::kNoReuseAddress : Cause::kPortWasHeld};
   // A worker that was not told the port may need descriptor 3. Its second exit would then hide the real failure.
-  if (!config::tells_port_to_bind(config_.worker)) second_start_.exit_to_report = status;
+  if (!config::tells_port_to_bind(launch_)) second_start_.exit_to_report = status;
   return true;
 }
 
@@ -397,6 +399,7 @@ void WorkerProcesses::follow(std::uint32_t generation) {
   if (std::exchange(checks_.serving, found->pid) != found->pid || checks_.listeners[0] != sockets[0].bound()) {
     checks_.directory = found->directory;
     checks_.variables = found->variables;
+    checks_.inherited = found->inherited;
     checks_.describe(config_, sockets, new_checks_.advertised);
     for (std::size_t i = 0; i < sockets.size(); ++i) stop_watch_.aim(i, sockets[i].bound(), checks_.advertised);
   }

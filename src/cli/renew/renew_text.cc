@@ -29,6 +29,7 @@ std::string renewals_json(const std::vector<TaskRenewal>& tasks) {
     json.text("reason", task.report.reason);
     json.text("fix", task.report.fix);
     if (task.report.is_untested) json.boolean("untested", true);
+    if (task.report.applied) json.text("applied", *task.report.applied);
     if (task.report.unapplied) json.text("unapplied", *task.report.unapplied);
     if (task.report.directory) json.text("directory", *task.report.directory);
     if (task.report.warning) json.text("warning", *task.report.warning);
@@ -85,6 +86,7 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
     lines.push_back("put the link back: " + *report.link_fix);
   }
   if (report.unapplied) lines.push_back(task.name + ": " + *report.unapplied);
+  if (report.route_fault) lines.push_back(task.name + ": its routes are not confirmed: " + *report.route_fault);
   if (report.unconfirmed) {
     lines.push_back(task.name + ": the task has gone back to the old worker, but not every HAProxy has followed");
     for (const std::string& sidecar : *report.unconfirmed) {

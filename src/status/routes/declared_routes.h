@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "route/route.h"
 #include "sidecar/tasks/registry.h"
@@ -18,16 +19,23 @@ class DeclaredRoutes {
   struct Key {
     std::string node;
     std::string backend;
-    // Identifies one run of a task that uses gossip. Such a task cannot change its routes during a run. The id is 0 for
-    // an etcd key, whose routes may change.
+    // Identifies one run of a task that uses gossip. The id is 0 for an etcd key.
     std::uint64_t start_id = 0;
     friend auto operator<=>(const Key&, const Key&) = default;
   };
 
+  /// A Stage says where a declaration stands among those of one run of a task.
+  struct Stage {
+    std::uint64_t seq = 0;  // Of two announcements, the one with the higher number counts. An etcd key has no number.
+    bool is_on_trial = false;  // True if a reload has changed the routes, and may yet undo that.
+  };
+
   /// Returns true if the call added or changed an entry.
-  bool put(Instant now, Key key, const route::Declaration& declaration);
+  bool put(Instant now, Key key, const route::Declaration& declaration, Stage stage);
   /// Returns the task's routes, or null if they are not stored, as happens when the table was full.
   [[nodiscard]] const route::Declaration* find(const sidecar::TaskRecord& record) const;
+  /// Returns the task's earlier declarations while it is on trial. If they are unknown, an empty one stands for them.
+  [[nodiscard]] std::vector<route::Declaration> former(const sidecar::TaskRecord& record) const;
   /// Removes the entries that match no task in `registry`. Recent entries are kept, because their tasks may be about to
   /// be registered.
   void sweep(Instant now, const sidecar::Registry& registry);
@@ -37,7 +45,11 @@ class DeclaredRoutes {
   struct Entry {
     route::Declaration declaration;
     Instant heard_at{};
+    std::uint64_t seq = 0;
+    std::vector<route::Declaration> former{};
   };
+
+  [[nodiscard]] const Entry* entry_of(const sidecar::TaskRecord& record) const;
 
   std::size_t capacity_;
   std::map<Key, Entry> entries_;

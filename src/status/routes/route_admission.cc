@@ -99,11 +99,21 @@ bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& pub
     if (known->second.declaration || !router_.demands().protects(backend)) cleared_.erase(known);
   }
   route::Router::Task task{std::string(backend), *declaration, is_ready};
+  task.former = declared_.former(record);
+  if (!task.former.empty()) carry_clearance_over(record, *declaration);
   roles_.assign(record, router_.task(id), task);
   const auto& verdict = router_.set_task(unix_ms, id, std::move(task));
   if (!are_published(published, verdict, backend)) unpublished_.insert(id);
   if (!verdict.is_admitted) cleared_.erase(id);
   return verdict.is_admitted;
+}
+
+void RouteAdmission::carry_clearance_over(const sidecar::TaskRecord& record, const route::Declaration& declaration) {
+  const route::Router::Task* const before = router_.admitted_task(record.index);
+  if (before == nullptr || !before->is_ready || before->declaration == declaration) return;
+  if (before->declaration.is_protected() && !cleared_.contains(record.index)) return;
+  cleared_[record.index] = {std::string(record.node.view()), record.announcement->generation.start_id, declaration,
+                            !record.is_withheld};
 }
 
 void RouteAdmission::forget(std::uint32_t record) {

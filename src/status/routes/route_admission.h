@@ -63,6 +63,9 @@ class RouteAdmission {
                                   const sidecar::TaskRecord& record, bool is_allowed, bool is_ready);
   /// Returns true unless the task demands a protection that HAProxy may lack.
   [[nodiscard]] bool is_cleared(const sidecar::TaskRecord& record, std::uint64_t published_changes);
+  /// Keeps a task in rotation whose reload changes its protection. The former protection stays in force, and the task
+  /// starts its new worker only once HAProxy has the new one.
+  void carry_clearance_over(const sidecar::TaskRecord& record, const route::Declaration& declaration);
   void forget(std::uint32_t record);
 
   const sidecar::Core& core_;

@@ -29,7 +29,7 @@ struct Proxy : sidecar::Harness, sidecar::RouteJudge {
   [[nodiscard]] RouteReport report() const { return {*core, router, published, fault}; }
   [[nodiscard]] admin::RouteState route_state() const { return report().list({}, {}).routes.at(0).state.value(); }
   void start(const std::string& node, int last, const std::string& backend = "shoal") {
-    declared.put(now, {node, backend, 1}, {"example.com"});
+    declared.put(now, {node, backend, 1}, {"example.com"}, {});
     announce::Announcement said = word(1, 1, 8080, backend);
     said.role.has_routes = true;
     member(node, last);

@@ -78,10 +78,20 @@ RouteService::RouteService(reactor::Loop& loop, const config::Config& config, Lo
   publisher_.invalidate();
 }
 
-void RouteService::on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration) {
+void RouteService::on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration,
+                               status::DeclaredRoutes::Stage stage) {
   const std::uint32_t first = core_.registry().find(key.node);
-  if (!declared_.put(loop_.now(), std::move(key), declaration)) return;
+  if (!declared_.put(loop_.now(), std::move(key), declaration, stage)) return;
   core_.registry().each_of_node(first, [this](std::uint32_t record) { news_.push_back(record); });
+}
+
+void RouteService::review(route::Proposal proposal, admin::SidecarReport& out) const {
+  if (proposal.backend.empty()) proposal.backend = config_.haproxy.backend;
+  out.refusal = router_.objection_to(reactor::wall_clock_ms(), proposal);
+  route::Router::Progress progress = router_.progress_of(proposal);
+  const bool is_published = is_current() && (reloads_ == nullptr || !reloads_->is_loading());
+  out.proposal = {progress.is_granted && is_published, progress.is_final, progress.has_pending_options,
+                  std::move(progress.unclaimed)};
 }
 
 bool RouteService::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {

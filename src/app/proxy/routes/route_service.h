@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "admin/route_list.h"
+#include "admin/sidecar_report.h"
 #include "app/proxy/haproxy/proxy_reloads.h"
 #include "app/proxy/haproxy/publisher.h"
 #include "app/proxy/routes/mixed_backend_watch.h"
@@ -34,7 +35,10 @@ class RouteService final : public sidecar::RouteJudge {
 
   /// Stores the routes that a task declares in its announcement or etcd key. Call this before passing that announcement
   /// or key to sidecar::Core.
-  void on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration);
+  void on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration,
+                   status::DeclaredRoutes::Stage stage);
+  /// Answers a task that wants to change its routes in a reload.
+  void review(route::Proposal proposal, admin::SidecarReport& out) const;
   /// Call this at the end of each event loop iteration. `is_catching_up` is true while routes are still being fetched
   /// from other proxies or etcd, so that the route table is incomplete.
   void poll(bool is_catching_up, std::span<const haproxy::FileServer> file_servers);

@@ -1,0 +1,205 @@
+#include "app/task/task_reload.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "app/common/trust_settings.h"
+#include "config/changes.h"
+#include "config/limits.h"
+#include "config/text.h"
+#include "route/claims.h"
+
+namespace shoal::app {
+namespace {
+
+// systemd sends one reload at a time, so only a script can reach this limit.
+constexpr std::size_t kReloadsWaitingMax = 8;
+
+/// Returns true if `wanted` has a protection that `serving` may lack.
+bool has_new_protection(const RouteChange::Backends& wanted, const RouteChange::Backends& serving) {
+  const auto signature = [](const route::Declaration& routes) { return protection_signature(claims_of(routes)); };
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    if (wanted[i].routes.is_protected() && signature(wanted[i].routes) != signature(serving[i].routes)) return true;
+  }
+  return false;
+}
+
+config::Changes changes_between(config::Loaded before, const config::Loaded& after, std::string_view section = {}) {
+  return config::take_changes(after, before, section);
+}
+
+/// Returns the routes that the task would have if it took `wanted`. They stay as they are if its services have changed.
+RouteChange::Backends routes_after(config::Loaded in_force, const config::Loaded& wanted) {
+  if (wanted.errors.empty()) static_cast<void>(config::take_changes(wanted, in_force, "task."));
+  return backends_of(in_force.config.task);
+}
+
+}  // namespace
+
+TaskReload::TaskReload(const TaskParts& parts, Task task)
+    : parts_(parts),
+      task_(std::move(task)),
+      routes_(
+          parts, task_.control, [this] { return parts_.supervisor.is_serving() && !task_.is_held_out(); },
+          [this] { advance(); }),
+      timer_(parts.loop, [this] { advance(); }) {}
+
+void TaskReload::request(Request request) {
+  // A SIGHUP that still waits will read the same file.
+  if (!request.is_strict && requests_.size() > 1 && !requests_.back().is_strict) return;
+  if (request.is_strict && requests_.size() >= kReloadsWaitingMax) {
+    return request.done({"too many reloads are waiting", "try again when they have ended"});
+  }
+  requests_.push_back(std::move(request));
+  advance();
+}
+
+void TaskReload::follow() {
+  const RouteChange::Backends serving = backends_of(task_.settings.of(parts_.supervisor.generation()).config.task);
+  const bool is_undecided = task_.settings.is_undecided();
+  const RouteChange::Backends next =
+      step_ == Step::kProtects ? routes_after(task_.file.in_force(), wanted_) : backends_of(parts_.config.task);
+  const bool comes_early = step_ == Step::kProtects || (is_undecided && has_new_protection(next, serving));
+  routes_.follow(comes_early ? next : serving, !comes_early && !is_undecided);
+  // The request may have waited for a renewal that has just ended. Its answer must not come in the middle of an event.
+  if (step_ == Step::kWaits && !task_.is_renewing() && !is_changing_routes()) timer_.at(parts_.loop.now());
+}
+
+void TaskReload::advance() {
+  while (!requests_.empty() && take_step()) {
+  }
+  follow();
+}
+
+bool TaskReload::take_step() {
+  if (parts_.supervisor.is_stopping()) {
+    answer({std::string(admin::kTaskIsStopping)});
+    return true;
+  }
+  switch (step_) {
+    case Step::kLoads: load(); return true;
+    case Step::kWaits:
+      if (task_.is_renewing() || is_changing_routes()) return false;
+      step_ = Step::kProposes;
+      routes_.propose(routes_after(task_.file.in_force(), wanted_));
+      return true;
+    case Step::kProposes:
+    case Step::kProtects: break;
+  }
+  if (routes_.is_busy()) return false;
+  if (!routes_.outcome().fault.empty()) {
+    on_route_fault(routes_.outcome().fault);
+  } else if (step_ == Step::kProposes &&
+             has_new_protection(routes_after(task_.file.in_force(), wanted_), routes_.announced())) {
+    step_ = Step::kProtects;
+    follow();
+  } else {
+    apply();
+  }
+  return true;
+}
+
+void TaskReload::load() {
+  const Request& request = requests_.front();
+  const config::Worker& worker = parts_.config.worker;
+  result_ = {};
+  config::SettingsFile::Variables variables = worker.inherited;
+  // A command from another unit or from a shell must not give the worker its variables.
+  const auto invocation = [](const auto& all) { return task::variable_in(all, "INVOCATION_ID"); };
+  if (request.variables && invocation(*request.variables) == invocation(*variables)) {
+    auto merged = variables_.merge(*variables, *request.variables, worker.env_reload == config::EnvReload::kReplace);
+    variables = std::make_shared<const std::vector<std::string>>(std::move(merged.variables));
+    if (!merged.kept.empty()) {
+      result_.unapplied = "the task keeps " + config::abridged(config::joined_keys(merged.kept)) +
+                          ", which its unit does not set (worker.env_reload)";
+    }
+  }
+  const bool has_sources = task_.file.has_file() || variables != worker.inherited;
+  wanted_ = has_sources ? task_.file.load_with(variables) : task_.file.in_force();
+  if (wanted_.is_file_spent) {
+    result_.unapplied = "no setting was applied, because the file cannot be used: " + wanted_.errors.front().text;
+  } else if (Result refusal = request.is_strict ? objection() : Result{}; !refusal.refusal.empty()) {
+    return answer(std::move(refusal));
+  }
+  if (routes_after(task_.file.in_force(), wanted_) == backends_of(parts_.config.task)) {
+    // A probation that has begun keeps its length.
+    if (!wanted_.errors.empty() || wanted_.config.worker.probation == worker.probation) return apply();
+    step_ = Step::kWaits;
+    return;
+  }
+  if (const std::string fault = objection_of_token(wanted_.config); !fault.empty()) return on_route_fault(fault);
+  result_.changes_routes = true;
+  step_ = Step::kWaits;
+}
+
+TaskReload::Result TaskReload::objection() const {
+  if (!wanted_.errors.empty()) return {wanted_.errors.front().text};
+  const std::string& backend = parts_.config.task.services.front().backends.front();
+  const std::string& new_backend = wanted_.config.task.services.front().backends.front();
+  if (new_backend != backend && !backend.empty() && !wanted_.is_given("task.backend") &&
+      !wanted_.is_given("task.service") && wanted_.config.trust.token == parts_.config.trust.token) {
+    return {"its backend would change from `" + backend + "`, because task.backend is not set",
+            "set task.backend = " + config::in_quotes(backend) + " and reload again, or restart the task"};
+  }
+  if (const std::vector<std::string> keys = keys_for_restart(); !keys.empty()) {
+    return {"these changed settings need a restart: " + config::joined_keys(keys),
+            "restart the task, or undo these changes and reload again"};
+  }
+  if (requests_.front().renews || parts_.config.task.attach) return {};
+  std::vector<std::string> keys =
+      changes_between(task_.settings.of(parts_.supervisor.generation()), wanted_, "worker.").taken;
+  std::erase_if(keys, [](const std::string& key) {
+    return key != "worker.command" && key != "worker.dir" && key != "worker.env" && key != config::kUnitVariables;
+  });
+  if (keys.empty()) return {};
+  return {"worker.on_hup = \"forward\" keeps the worker, which cannot take these changes: " + config::joined_keys(keys),
+          "restart the task, or undo these changes and reload again"};
+}
+
+std::vector<std::string> TaskReload::keys_for_restart() const {
+  const config::Loaded& in_force = task_.file.in_force();
+  std::vector<std::string> keys = changes_between(in_force, wanted_).waiting;
+  std::erase_if(keys, [&](const std::string& key) {
+    const config::Setting* const setting = config::find_setting(key);
+    // The units share a file of variables, which may hold the proxy's settings too.
+    if (setting == nullptr || !concerns_role(*setting, config::Role::kTask)) return true;
+    if (key == "gossip.key") return task_.gossip.encrypts_with(wanted_.config.gossip.key);
+    // A default may depend on the host's addresses, and the operator has changed nothing then.
+    return !in_force.is_given(key) && !wanted_.is_given(key);
+  });
+  if (keys.empty() && wanted_.config.trust.token != in_force.config.trust.token) keys.emplace_back("trust.token_file");
+  return keys;
+}
+
+void TaskReload::on_route_fault(const std::string& fault) {
+  if (requests_.front().is_strict) return answer({"its routes cannot be changed: " + fault});
+  parts_.log.error("SIGHUP: the routes stay as they are", {{"reason", fault}});
+  static_cast<void>(config::take_changes(task_.file.in_force(), wanted_, "task."));
+  apply();
+}
+
+void TaskReload::apply() {
+  if (wanted_.errors.empty()) {
+    result_.applied = config::joined_keys(changes_between(task_.file.in_force(), wanted_).taken);
+  }
+  const bool has_news = task_.file.has_file() || wanted_.config.worker.inherited != parts_.config.worker.inherited;
+  if (has_news && task_.file.take(wanted_, parts_.log)) task_.gossip.settings_changed();
+  task_.settings.on_reread(requests_.front().renews);
+  if (!parts_.config.gossip.keyring_file.empty()) task_.gossip.reload_keys();
+  answer(std::move(result_));
+}
+
+void TaskReload::answer(Result result) {
+  const Request request = std::move(requests_.front());
+  requests_.pop_front();
+  step_ = Step::kLoads;
+  wanted_ = {};
+  if (!result.refusal.empty() && !parts_.supervisor.is_stopping()) {
+    parts_.log.error("a reload is refused, and nothing has changed", {{"reason", result.refusal}, {"fix", result.fix}});
+  }
+  follow();
+  request.done(result);
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,84 @@
+// TaskReload puts a task's changed settings, variables and routes in force, before the caller replaces the worker.
+//
+// A service manager's reload applies every change or none. SIGHUP applies what it can, and logs the rest. Changed
+// routes are first shown to the proxies. They then follow the worker that serves, except that a new protection applies
+// before the new worker starts.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "app/gossip/gossip_driver.h"
+#include "app/task/route_change.h"
+#include "app/task/worker_settings.h"
+#include "config/settings_file.h"
+#include "task/unit_variables.h"
+
+namespace shoal::app {
+
+class TaskReload {
+ public:
+  struct Result {
+    std::string refusal{};  // If this is not empty, nothing has changed.
+    std::string fix{};
+    std::string applied{};    // These are the keys of the changed settings.
+    std::string unapplied{};  // This says what stays as it was.
+    bool changes_routes = false;
+  };
+  struct Request {
+    bool is_strict = false;  // True if any change that cannot be applied refuses the request.
+    bool renews = false;     // True if `done` will request a new worker.
+    std::optional<std::vector<std::string>> variables{};  // The reload command has these variables.
+    std::function<void(const Result&)> done;
+  };
+  struct Task {
+    config::SettingsFile& file;
+    WorkerSettings& settings;
+    GossipDriver& gossip;
+    GossipControl& control;
+    std::function<bool()> is_renewing;
+    std::function<bool()> is_held_out;  // True if an operator keeps the task out of rotation.
+  };
+
+  TaskReload(const TaskParts& parts, Task task);
+
+  /// Calls `request.done` once, perhaps before it returns.
+  void request(Request request);
+  /// Call this after passing any event to the supervisor, and before a new worker is announced.
+  void follow();
+
+  /// Returns true while a request has not been answered.
+  [[nodiscard]] bool is_busy() const { return !requests_.empty(); }
+  /// Returns true until the routes are final, and the proxies have been asked about them.
+  [[nodiscard]] bool is_changing_routes() const { return routes_.is_on_trial() || routes_.is_busy(); }
+  [[nodiscard]] const RouteChange::Outcome& route_outcome() const { return routes_.outcome(); }
+
+ private:
+  enum class Step : std::uint8_t { kLoads, kWaits, kProposes, kProtects };
+
+  void advance();
+  /// Returns false if the first request has to wait.
+  [[nodiscard]] bool take_step();
+  void load();
+  [[nodiscard]] Result objection() const;
+  [[nodiscard]] std::vector<std::string> keys_for_restart() const;
+  void on_route_fault(const std::string& fault);
+  void apply();
+  void answer(Result result);
+
+  const TaskParts& parts_;
+  Task task_;
+  RouteChange routes_;
+  reactor::Timer timer_;
+  task::UnitVariables variables_;
+  std::deque<Request> requests_;
+  // The next three members belong to the first request.
+  Step step_ = Step::kLoads;
+  config::Loaded wanted_;
+  Result result_;
+};
+
+}  // namespace shoal::app

@@ -1,0 +1,112 @@
+// Implements the part of Router that lets a running task change its routes, as it does in a reload.
+//
+// The change is a trial until the task's new worker has passed its probation, because the old worker may take over
+// again. For example, a reload replaces old.example.com, which has a password, with new.example.com:
+//
+//   the task declares           Task::former      old.example.com      new.example.com
+//   old, with the password      -                 needs the password   does not exist
+//   new, on trial               old               needs the password   needs the password
+//   new, for good               -                 is removed           is open
+//
+// If the new worker fails, the task declares the old route again, and the end of the trial removes the new one.
+#include <algorithm>
+
+#include "route/router.h"
+
+namespace shoal::route {
+
+std::vector<Demands::Saved> Router::demands_of(const Task& task) {
+  std::vector<Demands::Saved> out(task.former.size() + 1, demand_of(task));
+  for (std::size_t i = 0; i < task.former.size(); ++i) out[i].declaration = task.former[i];
+  return out;
+}
+
+void Router::note_trial_route(const std::string& route) {
+  const Entry* const before = table_.find(route);
+  std::erase_if(displaced_, [this](const auto& row) { return table_.find(row.first) == nullptr; });
+  displaced_[route] = before != nullptr ? *before : Entry{};
+}
+
+void Router::change_in_place(std::int64_t now_ms, const std::string& route, const Target& wanted) {
+  const Entry* const entry = table_.find(route);
+  if (entry == nullptr || rules_.fixed.contains(route)) return;
+  if (wanted.options.conflict_with(entry->target.options) == nullptr) return;
+  // With its earlier since_ms, the entry is no competing claim, so the other proxies do not defend theirs.
+  table_.put(route, {wanted, entry->since_ms, std::max(now_ms, entry->next_version()), entry->origin});
+  has_news_ = true;
+}
+
+void Router::end_trial(std::int64_t now_ms, const Task& tried) {
+  std::set<std::string> routes;
+  for (const Demands::Saved& demand : demands_of(tried)) {
+    for (ClaimedRoute& claimed : claims_of(demand.declaration).routes) routes.insert(std::move(claimed.route));
+  }
+  // A route may have to wait for one that inherits its protection, so repeat until nothing changes.
+  for (std::uint64_t seen = 0; std::exchange(seen, table_.changes()) != table_.changes();) {
+    for (const std::string& route : routes) drop_unclaimed(now_ms, route, tried.backend);
+  }
+  for (const std::string& route : routes) displaced_.erase(route);
+}
+
+void Router::drop_unclaimed(std::int64_t now_ms, const std::string& route, const std::string& backend) {
+  const Entry* const entry = table_.find(route);
+  if (entry == nullptr || entry->target.backend != backend || !objection_to_removal(route).reason.empty()) return;
+  const auto displaced = displaced_.find(route);
+  if (displaced == displaced_.end()) {
+    // The route was there before the trial, so only an operator may pass its requests to another service.
+    const Routes routes = in_force();
+    const auto wider = routes.find(route_below(route));
+    if (wider != routes.end() && wider->second.backend != backend) return;
+  } else if (const Entry& former = displaced->second; !former.is_removed()) {
+    table_.put(route, {former.target, former.since_ms, std::max(now_ms, entry->next_version()), former.origin});
+    has_news_ = true;
+    return;
+  } else if (!can_take_back(route, *entry)) {
+    return;
+  }
+  write(now_ms, route, {});
+}
+
+std::string Router::objection_to(std::int64_t now_ms, const Proposal& proposal) const {
+  const auto backend = backends_.find(proposal.backend);
+  // The proposal does not say which task has sent it. That matters only if the backend has a single task.
+  const TaskId id = backend == backends_.end() ? TaskId{} : *backend->second.tasks.begin();
+  const Claimant claimant{{proposal.backend, proposal.declaration, true}, claims_of(proposal.declaration), {}};
+  for (const std::string& fault :
+       {objection_to_task(claimant), claimant.claims.route_fault, unknown_auth_of(claimant)}) {
+    if (!fault.empty()) return fault;
+  }
+  for (const auto& [route, options] : claimant.claims.routes) {
+    const Claim claim = weigh(now_ms, id, claimant.task, route, target_for(route, proposal.backend, options));
+    if (!claim.refusal.empty()) return claim.refusal;
+    if (claim.outcome == Outcome::kWaits) {
+      return about_route(route, "must wait until the proxy knows all tasks; try again in a minute");
+    }
+  }
+  return {};
+}
+
+Router::Progress Router::progress_of(const Proposal& proposal) const {
+  Progress out;
+  const auto backend = backends_.find(proposal.backend);
+  if (backend == backends_.end()) return out;
+  for (const TaskId id : backend->second.tasks) {
+    const Claimant& claimant = tasks_.find(id)->second;
+    if (claimant.task.declaration != proposal.declaration || claimant.verdict.waits) continue;
+    out.is_granted = true;
+    out.is_final = out.is_final || claimant.task.former.empty();
+    out.has_pending_options = out.has_pending_options || claimant.verdict.has_pending_options;
+  }
+  for (const Demands::Saved& demand : demands_.saved()) {
+    const bool is_other =
+        demand.backend == proposal.backend && demand.declaration.options != proposal.declaration.options;
+    out.has_pending_options = out.has_pending_options || is_other;
+  }
+  for (const auto& [route, row] : table_.rows()) {
+    if (row.entry.target.backend != proposal.backend || is_maintenance_key(route)) continue;
+    if (!rules_.fixed.contains(route) && !is_claimed(route, backend->second)) out.unclaimed.push_back(route);
+  }
+  return out;
+}
+
+}  // namespace shoal::route
