@@ -374,6 +374,7 @@ void blame_renewed_task(const cli::Casualty& casualty, std::vector<cli::TaskRene
   for (cli::TaskRenewal& task : tasks) {
     if (task.name != casualty.task || task.result != RenewResult::kRenewed) continue;
     task.result = RenewResult::kFailed;
+    task.has_failed_since = true;
     task.report = {RenewState::kFailed, "after its renewal, it " + casualty.what};
   }
 }

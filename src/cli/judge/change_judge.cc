@@ -73,6 +73,10 @@ void ChangeJudge::distrust_history() {
 bool ChangeJudge::awaits_answer() const {
   for (const auto& [name, watched] : watched_) {
     if (watched.is_asked && !watched.has_answered) return true;
+    for (const auto& [backend, tally] : watched.requests) {
+      const bool has_only_failed = tally.requests > 0 && tally.failures >= tally.requests;
+      if (has_only_failed && tally.requests < kAskedRequestsLeast) return true;
+    }
     for (const auto& [backend, silence] : watched.silences) {
       if (silence.has_begun()) return true;
     }
@@ -82,7 +86,7 @@ bool ChangeJudge::awaits_answer() const {
 
 bool ChangeJudge::has_seen_requests(const std::string& task) const {
   const auto found = watched_.find(task);
-  const auto has_some = [](const auto& entry) { return entry.second.requests > 0; };
+  const auto has_some = [](const auto& entry) { return entry.second.requests > entry.second.failures; };
   return found != watched_.end() && std::any_of(found->second.requests.begin(), found->second.requests.end(), has_some);
 }
 

@@ -67,9 +67,9 @@ class ChangeJudge {
   [[nodiscard]] const std::optional<Casualty>& casualty() const { return casualty_; }
   /// Returns true if a watched task has got requests, and has not been seen to answer any of late. It may have only
   /// long polls. But it may also hang, which a sidecar takes some seconds to tell, and longer if HAProxy reloads
-  /// meanwhile.
+  /// meanwhile. Also returns true if the task has failed its only requests, which are too few for a verdict.
   [[nodiscard]] bool awaits_answer() const;
-  /// Returns true if the task is watched, and has finished a request since.
+  /// Returns true if the task is watched, and has served a request since without failing it.
   [[nodiscard]] bool has_seen_requests(const std::string& task) const;
   /// Returns true if a watched task fails most of its requests, even if the old version's errors excuse that.
   [[nodiscard]] bool sees_mostly_errors() const;

@@ -138,12 +138,14 @@ Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
   std::string renewed;
   std::string not_renewed;
   std::string unknown;
+  std::string failed_since;
   bool has_begun = false;
   bool has_failure = false;
   for (const TaskRenewal& task : tasks) {
     const RenewResult result = task.result;
     std::string& list = result == RenewResult::kRenewed   ? renewed
                         : result == RenewResult::kUnknown ? unknown
+                        : task.has_failed_since           ? failed_since
                                                           : not_renewed;
     list.append(list.empty() ? "" : ", ").append(task.name);
     has_begun = has_begun || &list != &not_renewed || result == RenewResult::kFailed;
@@ -163,6 +165,7 @@ Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
     out.errors.emplace_back("nothing was changed");
   } else if (out.exit_code != 0 && tasks.size() > 1) {
     out.errors.push_back("renewed: " + (renewed.empty() ? "none" : renewed));
+    if (!failed_since.empty()) out.errors.push_back("renewed, and failed afterwards: " + failed_since);
     if (!unknown.empty()) out.errors.push_back("not known: " + unknown);
     if (!not_renewed.empty()) out.errors.push_back("not renewed: " + not_renewed);
   }

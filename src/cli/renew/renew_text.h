@@ -28,6 +28,7 @@ struct TaskRenewal {
   std::string socket;
   Result result = Result::kUntouched;
   admin::RenewReport report{};
+  bool has_failed_since = false;  // True if the result is kFailed although the renewal had succeeded.
 
   [[nodiscard]] bool went_well() const {
     return result == Result::kRenewed || result == Result::kReloaded || result == Result::kSkipped;

@@ -54,8 +54,10 @@ TEST_CASE("the judge passes a task without traffic, and one with a few stray err
   CHECK(pair.look(1min).empty());
   pair.serve(true, 2, 2);
   CHECK(pair.look().empty());
+  CHECK((pair.judge.awaits_answer() && !pair.judge.has_seen_requests("new")));
   pair.serve(true, 100, 40);
   CHECK(pair.look().empty());
+  CHECK((!pair.judge.awaits_answer() && pair.judge.has_seen_requests("new")));
 }
 
 TEST_CASE("the judge notices failed requests behind the good ones that the former worker has left in the window") {

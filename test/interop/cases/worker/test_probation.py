@@ -140,7 +140,8 @@ def test_the_command_waits_out_the_probation_of_an_older_task(scene):
     site = Site(scene, "b")
     site.proxy.wait_serving(released.start(site.task("a"), released.program_of("d92c2c1a")))
     site.install("v2", crash_after=7)
-    run(site.proxy, f"renew --backend {POOL}", 1, ["a: after its renewal, it has", "not renewed: a, b"])
+    run(site.proxy, f"renew --backend {POOL}", 1,
+        ["a: after its renewal, it has", "renewed, and failed afterwards: a\n", "not renewed: b"])
     site.expect("b v1")
 
 
