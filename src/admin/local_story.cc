@@ -106,7 +106,7 @@ bool LocalStory::is_detail(LogLevel level, std::string_view event, std::span<con
   if (event == "accepted") delayed_.clear();
   const auto* const row = std::find_if(kRetellings.begin(), kRetellings.end(),
                                        [event](const Retelling& one) { return event.starts_with(one.start); });
-  if (row == kRetellings.end()) return false;
+  if (row == kRetellings.end() || keeps_routine_) return false;
   if (!row->retold.empty() && !is_repeated) retell(log_, row->retold, fields);
   return true;
 }

@@ -24,6 +24,8 @@ class LocalStory {
   LocalStory(const LocalStory&) = delete;
   LocalStory& operator=(const LocalStory&) = delete;
 
+  /// Makes the log keep every event of the level info.
+  void keep_routine_events() { keeps_routine_ = true; }
   /// Logs the delayed warnings, unless the proxy has appeared.
   void end_wait(bool has_proxy);
 
@@ -34,6 +36,7 @@ class LocalStory {
 
   Log& log_;
   std::function<void()> on_wait_;
+  bool keeps_routine_ = false;
   // This maps each delayed event to the keys and texts of its fields.
   std::map<std::string, std::vector<std::pair<std::string, std::string>>> delayed_;
   std::set<std::string, std::less<>> in_rotation_;

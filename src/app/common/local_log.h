@@ -21,6 +21,8 @@ class LocalLog {
     // The operator of a plain sidecar knows it by that name, and gets the whole log.
     if (!config.node.local || (config.role != config::Role::kTask && !config.proxy.is_on)) return;
     story_.emplace(log, [this, &loop] { timer_.at(loop.now() + kProxyWait); });
+    // Whoever has asked for JSON has a program that reads the log, and that program may wait for any event.
+    if (config.log.format == config::LogFormatChoice::kJson) story_->keep_routine_events();
   }
 
  private:

@@ -70,6 +70,15 @@ def test_one_server_is_quiet_in_json_if_the_task_starts_first(scene):
     check_quiet_life(OneServer(scene), starts_with_task=True)
 
 
+@test(seconds=60)
+def test_one_server_keeps_every_event_for_a_reader_of_json(scene):
+    server = OneServer(scene, SHOAL_LOG_FORMAT="json")
+    server.proxy()
+    server.task("a")
+    for name, event in (("proxy", "sidecar started"), ("proxy", "server in rotation"), ("a", "accepted")):
+        server.logs[name].wait_for(f'"info".*"{event}"', 30)
+
+
 @test(seconds=90)
 def test_one_server_warns_of_a_missing_proxy_and_of_a_killed_task(scene):
     server = OneServer(scene)
