@@ -49,6 +49,7 @@ void visit(V& v, ProposalReport& x) {
   v("is_final", x.is_final);
   v("has_pending_options", x.has_pending_options);
   v("unclaimed", x.unclaimed);
+  v("must_wait", x.must_wait);
 }
 
 template <typename V>

@@ -50,6 +50,7 @@ struct ProposalReport {
   bool is_final = false;
   bool has_pending_options = false;
   std::vector<std::string> unclaimed{};
+  bool must_wait = false;  // True if the report's refusal will end by itself.
 };
 
 struct SidecarReport {

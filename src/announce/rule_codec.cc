@@ -99,12 +99,15 @@ Bytes with_rules(Bytes announcement, const share::RulePage& page, MutableBytes m
   shoal_v1_AnnouncedRules raw{};
   raw.has_page = true;
   write_page(page, raw.page);
+  const auto fits = [&] {
+    std::size_t size = 0;
+    return pb_get_encoded_size(&size, shoal_v1_AnnouncedRules_fields, &raw) &&
+           announcement.size() + size <= memory.size();
+  };
   // An announcement with many routes may leave no room for the rules. In that case send only their digest; a sidecar
-  // that needs the rules will request them.
-  if (std::size_t size = 0;
-      !pb_get_encoded_size(&size, shoal_v1_AnnouncedRules_fields, &raw) || announcement.size() + size > memory.size()) {
-    raw.page.rules_count = 0;
-  }
+  // that needs the rules will request them. While the longest routes are on trial, even the digest may have to wait.
+  if (!fits()) raw.page.rules_count = 0;
+  raw.has_page = fits();
   return append_message(announcement, memory, shoal_v1_AnnouncedRules_fields, &raw);
 }
 

@@ -91,7 +91,7 @@ int run_role(CommandContext& context, bool replaces) {
   config::SettingsFile settings(std::move(loaded), reload);
   if (!is_task) return run_sidecar(settings);
   const std::vector<std::string_view> variables = reactor::environment();
-  settings.use_variables(std::make_shared<const std::vector<std::string>>(variables.begin(), variables.end()),
+  settings.use_variables({variables.begin(), variables.end()},
                          [&context](std::span<const std::string> others) { return context.load_settings(others); });
   return run_task(settings);
 }

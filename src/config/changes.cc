@@ -50,8 +50,7 @@ void drop_unset_backends(Loaded& loaded) {
 /// Leaves out shoal's own variables, which count as the settings that they stand for.
 std::set<std::string_view> variables_of_worker(const Loaded& loaded) {
   std::set<std::string_view> out;
-  if (loaded.config.worker.inherited == nullptr) return out;
-  for (const std::string& variable : *loaded.config.worker.inherited) {
+  for (const std::string& variable : loaded.config.worker.inherited) {
     if (!variable.starts_with("SHOAL_")) out.insert(variable);
   }
   return out;

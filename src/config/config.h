@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -449,7 +448,7 @@ struct Worker {
   std::string dir;               // If this is empty, the worker runs in shoal's own directory.
   std::vector<std::string> env;  // Each entry is NAME=VALUE, and each name occurs once. The values may be secrets.
   // These are the task's variables, as at its start or as a reload has brought them. Only a task has them.
-  std::shared_ptr<const std::vector<std::string>> inherited;
+  std::vector<std::string> inherited;
   EnvReload env_reload = EnvReload::kMerge;
   WorkerSocket socket = WorkerSocket::kPass;
   WorkerRenewal renewal = WorkerRenewal::kAuto;

@@ -20,7 +20,7 @@ void SettingsFile::use_variables(Variables first, LoadWith load) {
 }
 
 Loaded SettingsFile::load_with(const Variables& variables) const {
-  Loaded loaded = load_with_(*variables);
+  Loaded loaded = load_with_(variables);
   loaded.config.worker.inherited = variables;
   return loaded;
 }

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <span>
 #include <string>
 #include <utility>
@@ -18,7 +17,7 @@ namespace shoal::config {
 
 class SettingsFile {
  public:
-  using Variables = std::shared_ptr<const std::vector<std::string>>;
+  using Variables = std::vector<std::string>;
   /// Rereads the flags and the file, and takes these variables for the environment.
   using LoadWith = std::function<Loaded(std::span<const std::string> variables)>;
 

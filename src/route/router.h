@@ -167,8 +167,11 @@ class Router {
   /// Returns the strays of the backend, or of all backends if the name is empty.
   [[nodiscard]] std::vector<Stray> strays(std::string_view backend) const;
 
-  /// Returns why a running task would not get all these routes at once, or an empty string.
-  [[nodiscard]] std::string objection_to(std::int64_t now_ms, const Proposal& proposal) const;
+  struct Refusal {
+    std::string reason{};       // This is empty if a running task would get all the routes at once.
+    bool is_temporary = false;  // True if the routes only wait, as they do after the proxy's start.
+  };
+  [[nodiscard]] Refusal objection_to(std::int64_t now_ms, const Proposal& proposal) const;
   /// Progress says how far a proposal has come that a task has since announced.
   struct Progress {
     bool is_granted = false;

@@ -67,23 +67,25 @@ void Router::drop_unclaimed(std::int64_t now_ms, const std::string& route, const
   write(now_ms, route, {});
 }
 
-std::string Router::objection_to(std::int64_t now_ms, const Proposal& proposal) const {
+Router::Refusal Router::objection_to(std::int64_t now_ms, const Proposal& proposal) const {
   const auto backend = backends_.find(proposal.backend);
   // The proposal does not say which task has sent it. That matters only if the backend has a single task.
   const TaskId id = backend == backends_.end() ? TaskId{} : *backend->second.tasks.begin();
   const Claimant claimant{{proposal.backend, proposal.declaration, true}, claims_of(proposal.declaration), {}};
   for (const std::string& fault :
        {objection_to_task(claimant), claimant.claims.route_fault, unknown_auth_of(claimant)}) {
-    if (!fault.empty()) return fault;
+    if (!fault.empty()) return {fault};
   }
+  Refusal wait;
   for (const auto& [route, options] : claimant.claims.routes) {
     const Claim claim = weigh(now_ms, id, claimant.task, route, target_for(route, proposal.backend, options));
-    if (!claim.refusal.empty()) return claim.refusal;
+    if (!claim.refusal.empty()) return {claim.refusal};
     if (claim.outcome == Outcome::kWaits) {
-      return about_route(route, "must wait until the proxy knows all tasks; try again in a minute");
+      wait = {about_route(route, "must wait until the proxy knows all tasks; `shoal doctor` says why it does not"),
+              true};
     }
   }
-  return {};
+  return wait;
 }
 
 Router::Progress Router::progress_of(const Proposal& proposal) const {

@@ -12,6 +12,7 @@
 #include "base/safe_text.h"
 #include "base/words.h"
 #include "input.h"
+#include "route/proposal.h"
 #include "route/proxy_map.h"
 #include "route/url.h"
 #include "target.h"
@@ -119,6 +120,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (std::string_view rest = text; !rest.empty();) take_line(take_until(rest, '\n'), ++id, router);
   take_page(announce::decode_routes_page({data, size}).value_or(route::Page{1, 1, false, text}), router);
   static_cast<void>(router.review(id + route::Router::kNewOwnerWaitMs));
+  if (const auto proposal = route::parse_proposal(text)) {
+    SHOAL_ASSERT(route::parse_proposal(to_text(*proposal)) == proposal);
+    static_cast<void>(router.objection_to(id, *proposal));
+    static_cast<void>(router.progress_of(*proposal));
+  }
   check_stored(router);
   if (const auto commands = route::map_commands("/m", text, {}); commands.ok()) {
     for (const std::string& command : commands.value()) SHOAL_ASSERT(command.find('\n') == std::string::npos);

@@ -55,8 +55,9 @@ inline constexpr std::string_view kDetails =
     "  worker.probation (10s). It is stopped first if its port cannot change, or with\n"
     "  worker.renewal = \"stop-first\".\n\n"
     "For a service manager:\n"
-    "  --reload PID              The task with this process id rereads its settings and keyring, and\n"
-    "                            renews its worker. If you have set worker.on_hup = \"forward\", the\n"
+    "  --reload PID              The task with this process id applies its changed settings, routes and\n"
+    "                            unit's variables, and renews its worker. If a change needs a restart,\n"
+    "                            nothing is changed. If you have set worker.on_hup = \"forward\", the\n"
     "                            worker gets SIGHUP instead.\n\n";
 
 /// This is the default of worker.probation, for --reload, which reads no settings.

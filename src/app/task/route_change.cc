@@ -12,6 +12,8 @@ namespace {
 constexpr Duration kRouteQuestionPause = 100ms;
 // A proxy usually has changed routes at once. It needs seconds if it must first reload HAProxy.
 constexpr Duration kRouteConfirmationWait = 15s;
+// A proxy that has just started may let a claim wait for a minute.
+constexpr Duration kRouteProposalWait = 75s;
 
 void add_note(std::string& notes, const std::string& note) {
   if (notes.find(note) == std::string::npos) notes.append(notes.empty() ? "" : "; ").append(note);
@@ -66,7 +68,7 @@ void RouteChange::begin(Step step, const Backends& routes, const std::set<std::s
   outcome_ = {};
   unasked_.clear();
   for (const std::size_t backend : backends) unasked_.push_back(routes[backend]);
-  deadline_ = task_.loop.now() + kRouteConfirmationWait;
+  deadline_ = task_.loop.now() + (step == Step::kProposing ? kRouteProposalWait : kRouteConfirmationWait);
   timer_.at(task_.loop.now());
 }
 
@@ -87,10 +89,14 @@ void RouteChange::ask() {
 
 void RouteChange::on_reports(const admin::ClusterReport& reports) {
   std::string obstacle = reports.etcd_error;
+  if (!obstacle.empty() && step_ == Step::kProposing) return finish(obstacle);
   for (const admin::SidecarReport& report : reports.sidecars) {
-    if (const std::string why = obstacle_in(report); !why.empty()) obstacle = plain_text(report.name + ": " + why);
+    const std::string why = obstacle_in(report);
+    if (why.empty()) continue;
+    obstacle = plain_text(report.name + ": " + why);
+    if (step_ == Step::kProposing && !(report.proposal && report.proposal->must_wait)) return finish(obstacle);
   }
-  if (!obstacle.empty() && (step_ == Step::kProposing || task_.loop.now() >= deadline_)) return finish(obstacle);
+  if (!obstacle.empty() && task_.loop.now() >= deadline_) return finish(obstacle);
   if (obstacle.empty()) {
     if (step_ == Step::kEnding) {
       for (const admin::SidecarReport& report : reports.sidecars) note_remains(report);

@@ -1,7 +1,6 @@
 #include "app/task/task_reload.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "app/common/trust_settings.h"
@@ -107,9 +106,9 @@ void TaskReload::load() {
   config::SettingsFile::Variables variables = worker.inherited;
   // A command from another unit or from a shell must not give the worker its variables.
   const auto invocation = [](const auto& all) { return task::variable_in(all, "INVOCATION_ID"); };
-  if (request.variables && invocation(*request.variables) == invocation(*variables)) {
-    auto merged = variables_.merge(*variables, *request.variables, worker.env_reload == config::EnvReload::kReplace);
-    variables = std::make_shared<const std::vector<std::string>>(std::move(merged.variables));
+  if (request.variables && invocation(*request.variables) == invocation(variables)) {
+    auto merged = variables_.merge(variables, *request.variables, worker.env_reload == config::EnvReload::kReplace);
+    variables = std::move(merged.variables);
     if (!merged.kept.empty()) {
       result_.unapplied = "the task keeps " + config::abridged(config::joined_keys(merged.kept)) +
                           ", which its unit does not set (worker.env_reload)";
@@ -150,7 +149,9 @@ TaskReload::Result TaskReload::objection() const {
   std::vector<std::string> keys =
       changes_between(task_.settings.of(parts_.supervisor.generation()), wanted_, "worker.").taken;
   std::erase_if(keys, [](const std::string& key) {
-    return key != "worker.command" && key != "worker.dir" && key != "worker.env" && key != config::kUnitVariables;
+    // The unit's variables are the only change that is no setting.
+    return config::find_setting(key) != nullptr && key != "worker.command" && key != "worker.dir" &&
+           key != "worker.env";
   });
   if (keys.empty()) return {};
   return {"worker.on_hup = \"forward\" keeps the worker, which cannot take these changes: " + config::joined_keys(keys),

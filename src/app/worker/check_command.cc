@@ -35,9 +35,9 @@ task::WorkerSurroundings CheckContext::describe(const config::Config& config, st
     speaks_tls.push_back(config.task.services[i].speaks_tls());
     around.services.push_back({name, config::name_in_variables(name), port});
   }
-  if (inherited == nullptr) inherited = config.worker.inherited;
+  if (inherited.empty()) inherited = config.worker.inherited;
   inherited_entries.clear();
-  for (const std::string& variable : *inherited) inherited_entries.push_back(variable.c_str());
+  for (const std::string& variable : inherited) inherited_entries.push_back(variable.c_str());
   around.parent_environment = inherited_entries;
   around.directory = directory;
   const AddressText address_text = to_text(address);

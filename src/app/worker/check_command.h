@@ -27,11 +27,11 @@ struct CheckContext {
   std::vector<bool> speaks_tls;     // speaks_tls[i] is true if services[i] has the protocol "https".
   IpAddress advertised;
   std::vector<std::string> environment;
-  std::string directory;               // This is worker.dir, as it was resolved when the worker started.
-  std::vector<std::string> variables;  // This is worker.env, as it was when the worker started.
-  std::shared_ptr<const std::vector<std::string>> inherited;  // This is config::Worker::inherited at that time.
-  std::vector<const char*> inherited_entries;                 // These point into `inherited`.
-  pid_t serving = 0;                                          // This is the worker's main process.
+  std::string directory;                       // This is worker.dir, as it was resolved when the worker started.
+  std::vector<std::string> variables;          // This is worker.env, as it was when the worker started.
+  std::vector<std::string> inherited;          // This is config::Worker::inherited at that time.
+  std::vector<const char*> inherited_entries;  // These point into `inherited`.
+  pid_t serving = 0;                           // This is the worker's main process.
   std::vector<CheckCommand*> commands;
 
   /// Sets `services`, `listeners`, `speaks_tls`, `advertised` and `environment`. Returns the inputs from which

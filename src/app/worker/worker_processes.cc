@@ -123,7 +123,8 @@ void WorkerProcesses::start(std::uint32_t generation, ServicePorts& ports, IpAdd
   ports_ = &ports;
   new_checks_.advertised = advertised;
   const Generation* const serving = find(ports.serving().generation);
-  const Result<void> prepared = ports.prepare(generation, launch_.command, serving != nullptr && !serving->exited, own_port);
+  const bool overlaps = serving != nullptr && !serving->exited;
+  const Result<void> prepared = ports.prepare(generation, launch_.command, overlaps, own_port);
   const bool is_untried = config::may_ignore_socket(config_) && ports.of(generation).is_untried;
   second_start_ = {is_untried ? SecondStart::Plan::kPossible : SecondStart::Plan::kRuledOut};
   if (!prepared.ok()) report_no_start({prepared.error().message, ""}, kExitCannotRun);

@@ -96,7 +96,7 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
     bool has_signaled_parent = false;
     std::string directory{};
     std::vector<std::string> variables{};
-    std::shared_ptr<const std::vector<std::string>> inherited{};
+    std::vector<std::string> inherited{};
   };
   /// A SecondStart belongs to the generation that was started last.
   struct SecondStart {

@@ -68,6 +68,9 @@ TEST_CASE("The longest announcement has room for routes of any length, and for t
     const share::RulePage read = decode_announced_rules(all).value();
     REQUIRE(read.digest == page.digest);
     if (size <= 100) REQUIRE(read.rules.size() == 1);
+    const Bytes on_trial =
+        with_rules(with_routes(encode(longest_answer_to_solicit(), first), routes, memory, true), page, memory);
+    REQUIRE((decode_announced_routes(on_trial) == routes && has_routes_on_trial(on_trial)));
   }
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "config/report.h"
+#include "config/task_backends.h"
 
 namespace changes_test {
 
@@ -13,10 +14,10 @@ using namespace shoal::config;
 
 namespace {
 
-Loaded read(const std::string& text) {
+Loaded read(const std::string& text, const std::string& role = "sidecar") {
   Sources sources;
   sources.file_name = "shoal.toml";
-  sources.file_text = "role = \"sidecar\"\n" + text;
+  sources.file_text = "role = \"" + role + "\"\n" + text;
   sources.hostname = "host";
   sources.random_hex = "00000";
   Loaded out = load(sources);
@@ -64,10 +65,22 @@ TEST_CASE("a backend's method waits for a restart, while the rest of its table c
   CHECK(now.by_backend.at("api").eject == true);
 }
 
+TEST_CASE("a task takes changed routes only while its backend stays the same") {
+  const auto task = [](const std::string& lines) { return read("worker.command = ['x']\n[task]\n" + lines, "task"); };
+  Loaded in_force = task("route = 'a.com'\n");
+  CHECK(take_changes(task("route = 'b.com'\n"), in_force).waiting == Keys{"task.route"});
+  const Loaded wanted = task("route = ['a.com', 'b.com/x']\nstrip_prefix = true\nroute_option = 'sticky=true'\n");
+  CHECK(take_changes(wanted, in_force, "worker.").taken.empty());
+  CHECK(take_changes(wanted, in_force).taken == Keys{"task.route", "task.route_option", "task.strip_prefix"});
+  CHECK(backends_of(in_force.config.task) == backends_of(wanted.config.task));
+}
+
 TEST_CASE("every setting of the list reaches its field") {
   Loaded in_force = read("node.tags.zone = 'a'\ntrust.require_token = true\n");
   const Changes changes = take_changes(
       read("node.tags.zone = 'a'\nworker.dir = '/srv'\nworker.env.A = '1'\n"
+           "worker.command = ['./new']\nworker.env_reload = 'replace'\nworker.ready_timeout = '3m'\n"
+           "worker.restart = 'always'\nworker.renewal = 'stop-first'\nworker.probation = '1s'\n"
            "worker.before = ['./migrate']\nworker.before_timeout = '1h'\n"
            "gossip.join = \"10.0.0.1\"\ngossip.allow = \"10.0.0.0/8\"\nsidecar.solicit_interval = \"7s\"\n"
            "trust.seeds = 'p.internal'\ntrust.revoked = '3f9a1c07b2e4'\ntrust.require_token = true\n"
@@ -81,13 +94,17 @@ TEST_CASE("every setting of the list reaches its field") {
            "lines = { global = 'a', defaults = 'b', frontend = 'c', backend = 'd', sections = 'cache e' }\n"),
       in_force);
   CHECK(changes.waiting.empty());
-  const auto all = std::count_if(settings().begin(), settings().end(),
-                                 [](const Setting& s) { return s.same_as.empty() && can_change(s); });
+  const auto all = std::count_if(settings().begin(), settings().end(), [](const Setting& s) {
+    return s.same_as.empty() && can_change(s) && !s.key.starts_with("task.");
+  });
   CHECK(changes.taken.size() == static_cast<std::size_t>(all));
   const Config& now = in_force.config;
   CHECK(now.worker.dir == "/srv");
   CHECK((now.worker.before == Keys{"./migrate"} && now.worker.before_timeout == 1h));
   CHECK(now.worker.env == Keys{"A=1"});
+  CHECK((now.worker.command == Keys{"./new"} && now.worker.env_reload == EnvReload::kReplace));
+  CHECK((now.worker.ready_timeout == 3min && now.worker.probation == 1s));
+  CHECK((now.worker.restart == Restart::kAlways && now.worker.renewal == WorkerRenewal::kStopFirst));
   CHECK(now.haproxy.eject_slow == 1s);
   CHECK(now.gossip.join.size() == 1);
   CHECK(now.gossip.allow.size() == 1);

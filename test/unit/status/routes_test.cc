@@ -117,10 +117,12 @@ TEST_CASE_FIXTURE(Proxy, "a declaration takes up room until its task has departe
 
 TEST_CASE("the routes of a key in etcd may change, but those of a task may not") {
   DeclaredRoutes declared(2);
-  CHECK(declared.put({}, {"key", "web", 0}, {"a.test"}));
-  CHECK(declared.put({}, {"key", "web", 0}, {"b.test"}));
-  CHECK(declared.put({}, {"task", "web", 1}, {"a.test"}));
-  CHECK_FALSE(declared.put({}, {"task", "web", 1}, {"b.test"}));
+  CHECK(declared.put({}, {"key", "web", 0}, {"a.test"}, {}));
+  CHECK(declared.put({}, {"key", "web", 0}, {"b.test"}, {}));
+  CHECK(declared.put({}, {"task", "web", 1}, {"a.test"}, {}));
+  CHECK_FALSE(declared.put({}, {"task", "web", 1}, {"b.test"}, {}));
+  CHECK(declared.put({}, {"task", "web", 1}, {"c.test"}, {.seq = 5, .is_on_trial = true}));
+  CHECK_FALSE(declared.put({}, {"task", "web", 1}, {"a.test"}, {.seq = 4}));
 }
 
 }  // namespace shoal::status::routes_test

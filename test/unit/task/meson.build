@@ -21,6 +21,7 @@ unit_task_sources = files(
   'supervisor_restart_test.cc',
   'supervisor_table_test.cc',
   'supervisor_test.cc',
+  'unit_variables_test.cc',
   'worker_env_test.cc',
 )
 if unit_task_sources.length() > 0

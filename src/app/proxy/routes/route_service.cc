@@ -87,11 +87,12 @@ void RouteService::on_declared(status::DeclaredRoutes::Key key, const route::Dec
 
 void RouteService::review(route::Proposal proposal, admin::SidecarReport& out) const {
   if (proposal.backend.empty()) proposal.backend = config_.haproxy.backend;
-  out.refusal = router_.objection_to(reactor::wall_clock_ms(), proposal);
+  const route::Router::Refusal refusal = router_.objection_to(reactor::wall_clock_ms(), proposal);
+  out.refusal = refusal.reason;
   route::Router::Progress progress = router_.progress_of(proposal);
   const bool is_published = is_current() && (reloads_ == nullptr || !reloads_->is_loading());
   out.proposal = {progress.is_granted && is_published, progress.is_final, progress.has_pending_options,
-                  std::move(progress.unclaimed)};
+                  std::move(progress.unclaimed), refusal.is_temporary};
 }
 
 bool RouteService::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {

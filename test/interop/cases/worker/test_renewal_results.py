@@ -59,7 +59,7 @@ def test_a_rejected_reload_leaves_the_workers_settings_as_they_were(scene):
     task = task_with_releases(site)
     with site.traffic():
         change(task, release(scene, "v2", ', "status": 500'))
-        end(reload(task), 1, ["still serving", "gone back to its previous worker.dir, worker.env"])
+        end(reload(task), 1, ["still serving", "undone the changes to worker.dir, worker.env"])
     check_restarts_as(site, task, "v1")
     for command in ("status", "doctor"):
         check(REJECTED in ask(task, command)[1], f"{command} says: {ask(task, command)[1]}")
@@ -70,7 +70,7 @@ def test_a_rejected_reload_leaves_the_workers_settings_as_they_were(scene):
     second = reload(task)
     with site.traffic():
         end(first, 1)
-        end(second, says=["a: renewed\n"])
+        end(second, says=["a: renewed; changes in force: worker.dir, worker.env\n"])
     check_restarts_as(site, task, "v3")
     check(REJECTED not in ask(task, "status")[1] + ask(task, "doctor")[1], "the failure is still shown")
 
@@ -91,23 +91,8 @@ def test_a_rejected_reload_that_stopped_first_starts_the_worker_with_its_setting
     site = Site(scene, "", SHORT)
     task = task_with_releases(site, renewal="stop-first")
     change(task, release(scene, "v2", ", no JSON"))
-    end(reload(task), 1, ["gone back to its previous worker.dir"])
+    end(reload(task), 1, ["undone the changes to worker.dir"])
     site.expect("a v1")
-
-
-@test(seconds=60)
-def test_a_reload_names_the_changes_that_it_has_not_applied(scene):
-    site = Site(scene, "a", {"worker": {"probation": "0s"}})
-    task, forwarder = site.tasks[0], site.task("b", {"worker": {"on_hup": "forward", "restart": "always"}})
-    change(task, {"task": {"route": ["a.example.com"], "route_option": ["max_body=1m"]}, "worker": {"command": ["x"]}})
-    end(reload(task), says=["a: renewed; ", "need a restart", "task.route, task.route_option, worker.command"])
-    pathlib.Path(task.config).write_text("[worker", encoding="utf-8")
-    end(reload(task), says=["a: renewed; no setting was applied"])
-    change(task, {})
-    end(reload(task), says=["a: renewed\n"])
-    site.proxy.wait_serving(forwarder.start())
-    change(forwarder, {"worker": {"dir": "/"}})
-    end(reload(forwarder), says=["b: reloaded; ", "need a restart of the task: worker.dir"])
 
 
 @test(seconds=90)

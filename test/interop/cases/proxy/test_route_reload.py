@@ -1,0 +1,206 @@
+"""Tests that a task's reload changes its routes and their options, with no failed and no unprotected request."""
+import contextlib
+import os
+import pathlib
+import signal
+import threading
+
+from rig import PYTHON, WORKER, check, free_port, hold_true, merged, released, test, wait_until
+from rig.cli.commands import end
+from rig.etcd import Cluster
+from rig.probation import Site
+from rig.proxy.client import RoutedLoad
+from rig.proxy.options import QUICK_HASH, login
+from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.trust.cluster import APP, SHOP, TokenProxy, serving
+from rig.unit_reload import begin_reload, reload_unit, rewrite
+
+PROBATION = {"worker": {"probation": "1s"}}
+STAFF = login("ann", "secret")
+WITH_STAFF = {"proxy": {"auth": {"staff": f"basic ann:{QUICK_HASH}"}}}
+
+
+def reload_with(task, code=0, says=(), **settings):
+    """Reloads the task with these keys in its [task] table."""
+    rewrite(task, {"task": settings})
+    return reload_unit(task, code, says)
+
+
+@contextlib.contextmanager
+def never_open(client, *urls):
+    """Checks that no worker answers a request without credentials for one of the URLs during the `with` block."""
+    done, leaks = threading.Event(), set()
+
+    def ask():
+        while not done.wait(0.01):
+            leaks.update(url for url in urls if client.get(url).worker)
+    thread = threading.Thread(target=ask, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join(40)
+    check(not leaks, f"{leaks} were open")
+
+
+def change_routes_at_two_proxies(scene, by_etcd):
+    scene.has_probation = True
+    etcd = Cluster(scene) if by_etcd else None
+    more = merged(WITH_STAFF, etcd and etcd.settings())
+    first = Proxy(scene, "first", more=more)
+    proxies = [first, Proxy(scene, "second", [] if etcd else [first], more=more)]
+    own = merged(PROBATION, etcd and etcd.settings(value="json"))
+    web, shop = (routed_task(scene, [] if etcd else proxies, name, f"{name}.test", backend=name, more=own)
+                 for name in ("web", "shop"))
+    for proxy in proxies:
+        proxy.wait_serving(web, shop)
+    clients = [proxy.client for proxy in proxies]
+    load = RoutedLoad(clients, {"web.test": "web", "shop.test": "shop"}, threads=2)
+
+    reload_with(web, says=["changes in force: task.route"], route=["web.test", "www.test/a"])
+    for client in clients:
+        client.expect({"www.test/a": "web"})
+    reload_with(web, route=["web.test", "www.test/a"], strip_prefix=True, route_option=["response_header=X-Tag: 1"])
+    for client in clients:
+        check(client.seen_by_worker("www.test/a/b")[0] == "/b", "the prefix is not stripped")
+        check(client.get("web.test").headers["x-tag"] == "1", "the option is not in force")
+    reload_with(web, 1, ["its routes cannot be changed", "shop"], route=["web.test", "shop.test"])
+    reload_with(web, 1, ["nobody"], route_option=["auth=nobody"])
+    for client in clients:
+        client.expect({"www.test/a": "web"})
+    reload_with(web)
+    for client in clients:
+        client.expect({"www.test/a": 404})
+        check("x-tag" not in client.get("web.test").headers, "the option is still in force")
+
+    load.unwatch("web.test")
+    reload_with(web, route_option=["auth=staff"])
+    for client in clients:
+        check(client.who("web.test") == 401 and client.get("web.test", STAFF).worker == "web", "no password is asked")
+    with never_open(clients[1], "web.test", "new.test"):
+        reload_with(web, route=["new.test"], route_option=["auth=staff"])
+    load.finish()
+
+
+@test(seconds=150)
+def test_a_reload_changes_the_routes_at_every_proxy_under_load(scene):
+    change_routes_at_two_proxies(scene, by_etcd=False)
+
+
+@test(seconds=150)
+def test_a_reload_changes_the_routes_at_every_proxy_through_etcd(scene):
+    change_routes_at_two_proxies(scene, by_etcd=True)
+
+
+def protected_site(scene, **worker):
+    site = Site(scene, "", {"worker": {"probation": "3s", **worker}}, proxy=Proxy(scene, more=WITH_STAFF))
+    task = site.task("a", {"task": {"backend": "web", "route": ["old.test"], "route_option": ["auth=staff"]}})
+    return site, site.proxy.wait_serving(task.start())
+
+
+@test(seconds=120)
+def test_a_rejected_reload_brings_back_the_routes_and_never_opens_them(scene):
+    site, task = protected_site(scene)
+    client = site.proxy.client
+    site.install("v2", crash_after=2)
+    with never_open(client, "old.test", "new.test"):
+        reload_with(task, 1, ["still serving", "undone the changes to task.route"], route=["new.test"],
+                    route_option=None)
+    check(client.get("old.test", STAFF).worker == "a v1", "the old route has gone")
+    client.expect({"old.test": 401, "new.test": 404})
+    site.install("v3")
+    said = reload_with(task, route=["new.test"], route_option=None)
+    client.expect({"old.test": 404})
+    check(client.who("new.test") == "a v3", f"the new route is not open after: {said}")
+
+
+@test(seconds=120)
+def test_a_reload_protects_a_route_before_the_worker_that_relies_on_it_starts(scene):
+    for renewal in ("auto", "stop-first"):
+        site = Site(scene, "", PROBATION, proxy=Proxy(scene, f"of-{renewal}", more=WITH_STAFF))
+        task = site.task(renewal, {"task": {"backend": "web", "route": ["web.test"]}, "worker": {"renewal": renewal}})
+        site.proxy.wait_serving(task.start())
+        site.install("v2")
+        rewrite(task, {"task": {"route_option": ["auth=staff"]}})
+        reload, seen = begin_reload(task), set()
+        while reload.poll() is None:
+            seen.add(site.proxy.client.who("web.test"))
+        end(reload)
+        check(seen <= {f"{renewal} v1", 401} and 401 in seen, f"a client without a password has seen {seen}")
+
+
+@test(seconds=60)
+def test_the_routes_of_a_reload_wait_for_its_migration(scene):
+    proxy, hold = Proxy(scene), pathlib.Path(scene.path("hold"))
+    before = ["sh", "-c", f"while [ -e {hold} ]; do sleep 0.05; done; [ ! -e {hold}.fails ]"]
+    task = serving_task(scene, proxy, "web", "old.test", backend="web", more={"worker": {"before": before}})
+    rewrite(task, {"task": {"route": ["new.test"]}})
+    for code, routes in ((1, {"old.test": "web", "new.test": 404}), (0, {"old.test": 404, "new.test": "web"})):
+        hold.touch()
+        pathlib.Path(f"{hold}.fails").touch() if code else os.unlink(f"{hold}.fails")
+        mark, reload = task.log.mark(), begin_reload(task)
+        task.log.wait_for("worker.before started", 20, mark)
+        hold_true(lambda: proxy.client.who("new.test") == 404, 0.5, "the old routes alone")
+        hold.unlink()
+        end(reload, code)
+        proxy.client.expect(routes)
+
+
+@test(seconds=60)
+def test_a_reload_gives_no_route_up_to_another_service(scene):
+    proxy = Proxy(scene)
+    serving_task(scene, proxy, "shop", "shop.test", backend="shop")
+    task = serving_task(scene, proxy, "web", "web.test", "shop.test/blog", backend="web")
+    reload_with(task, says=["shoal routes --remove shop.test/blog"], route=["web.test"])
+    check(proxy.client.who("shop.test/blog") != "shop", "the blog's requests reach the shop")
+
+
+@test(seconds=90)
+def test_a_reload_changes_the_routes_of_one_task_after_another(scene):
+    proxy = Proxy(scene)
+    tasks = [serving_task(scene, proxy, f"web-{number}", "old.test", "web.test", backend="web") for number in (1, 2)]
+    load = RoutedLoad([proxy.client], {"web.test": "web", "old.test": "web"}, threads=2)
+    reload_with(tasks[0], route=["new.test", "web.test"])
+    load.watch("new.test", "web")
+    load.wait(30)
+    load.unwatch("old.test")
+    reload_with(tasks[1], route=["new.test", "web.test"])
+    proxy.client.expect({"old.test": 404})
+    load.finish()
+
+
+@test(seconds=60)
+def test_a_reload_changes_the_routes_of_an_attached_server_and_sighup_does_too(scene):
+    proxy, port = Proxy(scene), free_port()
+    scene.run("server", [PYTHON, WORKER, "--name", "web", "--listen-elsewhere", str(port)])
+    task = routed_task(scene, proxy, "web", "old.test", backend="web", attach=f"127.0.0.1:{port}", listen=None,
+                       more={"worker": {"command": None, "ready": None}})
+    proxy.wait_serving(task)
+    reload_with(task, says=["reloaded", "changes in force: task.route"], route=["new.test"])
+    proxy.client.expect({"old.test": 404, "new.test": "web"})
+    rewrite(task, {"task": {"route": ["third.test"]}})
+    task.signal(signal.SIGHUP)
+    wait_until(lambda: [proxy.client.who(url) for url in ("third.test", "new.test")] == ["web", 404], 20, "the change")
+
+
+@test(seconds=90)
+def test_a_reload_keeps_to_the_routes_of_the_token(scene):
+    proxy = TokenProxy(scene)
+    token = proxy.token(f"--backend web --route {APP} --route www.{APP}")
+    task = serving(scene, proxy, "web", token, more={"task": {"route": [APP]}})
+    reload_with(task, route=[APP, f"www.{APP}"])
+    proxy.client.expect({f"www.{APP}": "web"})
+    reload_with(task, 1, ["token", SHOP], route=[APP, SHOP])
+    rewrite(task, {})
+    reload_unit(task, 1, ["restart"], SHOAL_TOKEN=proxy.token(f"--backend web --route {APP}").text)
+    proxy.client.expect({f"www.{APP}": "web", SHOP: 404})
+
+
+@test(seconds=60)
+def test_a_reload_refuses_changed_routes_while_a_released_proxy_runs(scene):
+    proxy = released.start(Proxy(scene, start=False), released.program_of("d92c2c1a"))
+    task = serving_task(scene, proxy, "web", "old.test", backend="web")
+    reload_with(task, 1, ["too old to change the routes", "restart the task"], route=["new.test"])
+    reload_with(task)
+    proxy.client.expect({"old.test": "web", "new.test": 404})

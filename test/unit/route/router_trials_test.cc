@@ -1,0 +1,105 @@
+// Tests how the router lets a running task change its routes.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include "base/rng.h"
+#include "route/proposal.h"
+#include "route/router.h"
+#include "support/texts.h"
+
+namespace shoal::route::router_trials_test {
+namespace {
+
+Declaration declared(const std::string& routes, std::string_view options = {}) {
+  return {routes, Options(false, options)};
+}
+
+struct Proxy {
+  Proxy() {
+    router.set_rules({.default_backend = "shoal", .applies_options = true, .auth_names = {"staff"}});
+    router.set_knowledge({true, true});
+  }
+
+  void announce(const Declaration& declaration, std::vector<Declaration> former = {}) {
+    Router::Task task{"web", declaration, true};
+    task.former = std::move(former);
+    static_cast<void>(router.set_task(++now_ms, 1, task));
+    static_cast<void>(router.review(++now_ms));
+  }
+  void start_shop(const std::string& routes) {
+    static_cast<void>(router.set_task(++now_ms, 2, {"shop", declared(routes), true}));
+  }
+  [[nodiscard]] std::string table() const {
+    std::string text;
+    for (const auto& [route, target] : router.in_force())
+      text += route + ">" + target.backend + "(" + target.options.text() + ")";
+    return text;
+  }
+
+  Router router;
+  std::int64_t now_ms = 1000;
+  const Declaration old = declared("old.com", "auth=staff");
+  const Declaration fresh = declared("new.com");
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(Proxy, "The former routes and their protection last until the trial has passed") {
+  announce(old);
+  announce(fresh, {old});
+  CHECK(table() == "new.com>web(auth=staff)old.com>web(auth=staff)");
+  CHECK_FALSE(router.progress_of({"web", fresh}).is_final);
+  announce(fresh);
+  CHECK(table() == "new.com>web()");
+  CHECK(router.progress_of({"web", fresh}).is_final);
+}
+
+TEST_CASE_FIXTURE(Proxy, "A failed trial leaves the routes as they were") {
+  announce(old);
+  const std::string before = table();
+  announce(fresh, {old});
+  announce(old, {fresh});
+  announce(old);
+  CHECK(table() == before);
+}
+
+TEST_CASE_FIXTURE(Proxy, "A route that a task gives up does not pass to another service") {
+  start_shop("shop.com");
+  const Declaration blog = declared("shop.com/blog");
+  announce(blog);
+  announce(fresh, {blog});
+  announce(fresh);
+  CHECK(router.progress_of({"web", fresh}).unclaimed == std::vector<std::string>{"shop.com/blog"});
+}
+
+TEST_CASE_FIXTURE(Proxy, "A proposal changes nothing, and a final refusal comes before a wait") {
+  start_shop("shop.com");
+  announce(old);
+  const std::string before = table();
+  CHECK(router.objection_to(now_ms, {"web", fresh}).reason.empty());
+  CHECK(test::contains(router.objection_to(now_ms, {"web", declared("a.com", "auth=other")}).reason, "other"));
+  router.set_knowledge({false, false, now_ms});
+  CHECK(router.objection_to(now_ms, {"web", fresh}).is_temporary);
+  const Router::Refusal taken = router.objection_to(now_ms, {"web", declared("new.com shop.com")});
+  CHECK((test::contains(taken.reason, "shop.com") && !taken.is_temporary));
+  CHECK(table() == before);
+}
+
+TEST_CASE("Any text that is read as a proposal is written in a form that is read alike") {
+  const std::vector<std::string> parts = {"\n", "\n", "\n", "web", "strip", "a.com", " ", "auth=staff", "=", "%"};
+  Rng rng(1);
+  int accepted = 0;
+  for (int round = 0; round < 20000; ++round) {
+    std::string text;
+    for (auto count = rng.below(9); count > 0; --count) text += parts[rng.below(parts.size())];
+    const std::optional<Proposal> proposal = parse_proposal(text);
+    if (!proposal) continue;
+    ++accepted;
+    REQUIRE(parse_proposal(to_text(*proposal)) == proposal);
+  }
+  CHECK(accepted > 100);
+}
+
+}  // namespace shoal::route::router_trials_test
