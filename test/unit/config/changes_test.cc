@@ -71,7 +71,7 @@ TEST_CASE("a task takes changed routes only while its backend stays the same") {
   CHECK(take_changes(task("route = 'b.com'\n"), in_force).waiting == Keys{"task.route"});
   const Loaded wanted = task("route = ['a.com', 'b.com/x']\nstrip_prefix = true\nroute_option = 'sticky=true'\n");
   CHECK(take_changes(wanted, in_force, "worker.").taken.empty());
-  CHECK(take_changes(wanted, in_force).taken == Keys{"task.route", "task.route_option", "task.strip_prefix"});
+  CHECK(take_changes(wanted, in_force).taken == Keys{"task.route", "task.strip_prefix", "task.route_option"});
   CHECK(backends_of(in_force.config.task) == backends_of(wanted.config.task));
 }
 
