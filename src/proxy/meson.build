@@ -1,5 +1,6 @@
 # Builds the proxy library, which generates the haproxy.cfg of `shoal proxy` and checks passwords. It does no I/O.
 proxy_sources = files(
+  'answer_rules.cc',
   'auth_probe.cc',
   'auth_rules.cc',
   'backend_tables.cc',

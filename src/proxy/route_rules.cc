@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "haproxy/advice/shipped_rules.h"
+#include "proxy/answer_rules.h"
 #include "proxy/auth_rules.h"
 #include "proxy/error_pages.h"
 #include "route/route_map.h"
@@ -170,6 +171,7 @@ void RouteRules::write_sections() {
   out_.line({"http-request deny deny_status 503"});
   if (!options_.has_lua) return;
   write_redirect_backend();
+  write_answer_backend(out_);
   write_auth_sections(options_, out_);
 }
 

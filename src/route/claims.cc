@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/safe_text.h"
 #include "base/words.h"
 #include "route/percent.h"
@@ -62,13 +63,16 @@ Options without_internal_options(Options options) {
   return options;
 }
 
+bool lies_below(std::string_view route, std::string_view other) {
+  return !other.empty() && other.find('[') == std::string_view::npos && route.starts_with(other) &&
+         route.substr(other.size()).starts_with('/');
+}
+
 /// Returns the shortest of `routes` that gets all requests of `route` in its absence, or an empty string.
 std::string_view outermost_route(std::string_view route, const std::vector<std::string>& routes) {
   std::string_view out;
   for (const std::string& other : routes) {
-    const bool covers = !other.empty() && other.find('[') == std::string::npos && route.starts_with(other) &&
-                        route.substr(other.size()).starts_with('/');
-    if (covers && (out.empty() || other.size() < out.size())) out = other;
+    if (lies_below(route, other) && (out.empty() || other.size() < out.size())) out = other;
   }
   return out;
 }
@@ -84,6 +88,34 @@ void adapt_to_other_routes(std::string_view route, const std::vector<std::string
   // A redirect that is given for all routes leads to the host of the first one, and covers the paths below its route.
   const bool is_needed = outer.empty() && host_of(route) == host_of(routes.front());
   if (!is_needed && options.values_of(kRedirectFrom) == shared.values_of(kRedirectFrom)) options.put(kRedirectFrom, {});
+}
+
+/// Applies the value of strip_prefix that the route has for itself, or else that of the nearest route above it. `all`
+/// are the options of the whole service.
+void adapt_to_own_strip(std::size_t index, const std::vector<std::string>& routes, const Options& all,
+                        Options& options) {
+  std::string_view decider;
+  bool strips = false;
+  for (std::size_t i = 0; i < routes.size(); ++i) {
+    const bool covers =
+        i == index || routes[i] == without_headers(routes[index]) || lies_below(routes[index], routes[i]);
+    if (!covers || routes[i].size() <= decider.size()) continue;
+    const std::string value = all.value_of(stored_name(kStripPrefix, i + 1));
+    if (value.empty()) continue;
+    decider = routes[i];
+    strips = value != kOff;
+  }
+  if (decider.empty()) return;
+  options = Options(strips, options.pairs());
+  const bool is_part = strips && path_of(decider) != path_of(routes[index]);
+  options.put(kStripOnly, is_part ? Values{std::string(path_of(decider)) + "/"} : Values());
+}
+
+/// Writes redirect_status into the value of `redirect`, unless that has a status of its own.
+void add_redirect_status(Options& options) {
+  const std::string redirect = options.value_of(kRedirect);
+  if (!options.is_on(kRedirect) || !options.is_on(kRedirectStatus) || is_ascii_digit(redirect[0])) return;
+  options.put(kRedirect, {options.value_of(kRedirectStatus) + " " + redirect});
 }
 
 /// Is like add_claims(), with the further limits for the routes of a task.
@@ -116,8 +148,10 @@ std::string add_claims(std::string_view text, const Options& options, std::vecto
   const std::string_view host = host_of(route);
   const Values sources = options.without_off().values_of(kRedirectFrom);
   if (!sources.empty() && host.starts_with('*')) return "has no single host to redirect to; leave out redirect_from";
+  if (options.is_on(kRedirect) && options.is_on(kRespond)) return "has both redirect and respond; remove one";
   std::vector<ClaimedRoute> claimed = {{route, options}};
   if (!options.pairs().empty()) {
+    add_redirect_status(claimed.front().options);
     for (const std::string_view name : {kMatch, kMatchHeader, kRedirectFrom, kRedirectStatus}) {
       claimed.front().options.put(name, {});
     }
@@ -177,7 +211,10 @@ Claims claims_of(const Declaration& declaration) {
   std::vector<ClaimedRoute> all;
   for (std::size_t i = 0; i < words.size(); ++i) {
     Options options = without_internal_options(valid.for_route(i + 1));
-    if (!routes.empty()) adapt_to_other_routes(routes[i], routes, out.shared, options);
+    if (!routes.empty()) {
+      adapt_to_other_routes(routes[i], routes, out.shared, options);
+      adapt_to_own_strip(i, routes, valid, options);
+    }
     const std::string wrong = add_task_claims(words[i], options, all);
     if (wrong.empty()) continue;
     if (has_own_protection({{}, options}, out)) {

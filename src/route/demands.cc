@@ -36,7 +36,7 @@ const Demands::List& Demands::list_of(std::string_view backend) const {
 
 bool Demands::add(const Saved& task, std::uint64_t change) {
   const bool is_chosen = task.scope == Scope::kAll;
-  if (is_chosen ? task.declaration.options.pairs().empty() : !task.declaration.is_protected()) return false;
+  if (is_chosen ? task.declaration.options.text().empty() : !task.declaration.is_protected()) return false;
   List& list = by_backend_[task.backend];
   auto known = find_demand(list, task);
   if (known == list.end()) {
@@ -182,6 +182,11 @@ DemandIndexes Demands::indexes() const {
     }
   }
   return out;
+}
+
+void Demands::add_stripped_paths(std::string_view backend, StrippedPaths& out) const {
+  const List& list = list_of(backend);
+  for (auto demand = list.rbegin(); demand != list.rend(); ++demand) out.add(demand->claims);
 }
 
 std::vector<std::string> Demands::backends() const {

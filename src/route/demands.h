@@ -28,6 +28,7 @@
 
 #include "route/choice.h"
 #include "route/demand_index.h"
+#include "route/stripped_paths.h"
 
 namespace shoal::route {
 
@@ -84,6 +85,8 @@ class Demands {
   [[nodiscard]] bool protects(std::string_view backend) const;
   /// Returns an index for each backend that has demands.
   [[nodiscard]] DemandIndexes indexes() const;
+  /// Adds the routes of the backend's demands, newest first.
+  void add_stripped_paths(std::string_view backend, StrippedPaths& out) const;
   [[nodiscard]] std::vector<std::string> backends() const;
   [[nodiscard]] std::vector<Saved> saved() const;
   /// Returns the protections that no task needs any more, and that stay because no command has ended them.

@@ -234,6 +234,10 @@ class Inheritance {
       out.options.put(kStripOnly, {std::string(path_of(original.first)) + "/"});
     }
     out.options.put(kAddSlash, {});
+    if (std::string redirect = out.options.value_of(kRedirect); redirect.ends_with("/*")) {
+      redirect.insert(redirect.size() - 2, path_of(route).substr(path_of(original.first).size()));
+      out.options.put(kRedirect, {redirect});
+    }
     inherit(original, route, out.options);
     return out;
   }

@@ -1,5 +1,6 @@
 #include "route/option_table.h"
 
+#include "route/answers.h"
 #include "route/option_values.h"
 
 namespace shoal::route {
@@ -22,6 +23,7 @@ constexpr OptionSpec kRouteOptions[] = {
 
     // With strip_prefix, this is the part of the route's path to strip, followed by a slash.
     {.name = kStripOnly, .parse = &parse_stripped_path, .is_internal = true},
+    {.name = kOwnStrip, .parse = &parse_boolean, .form = Form::kBoolean, .is_internal = true},
 
     // claims.cc turns these options into routes of their own.
     {.name = kMatch, .parse = &parse_match},
@@ -51,6 +53,10 @@ constexpr OptionSpec kRouteOptions[] = {
      .stricter = &all_of_both,
      .for_haproxy = &names_between_colons,
      .protects = true},
+
+    // proxy_map.cc sends the requests of a route with one of these options to a backend that answers them.
+    {.name = kRedirect, .parse = &parse_redirect},
+    {.name = kRespond, .parse = &parse_response, .takes_lines = true},
 
     {.name = kRequestHeader,
      .parse = &parse_header_change,

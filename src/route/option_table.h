@@ -22,11 +22,16 @@ inline constexpr std::string_view kMaintenance = "maintenance";
 inline constexpr std::string_view kMatch = "match";
 inline constexpr std::string_view kMatchHeader = "match_header";
 inline constexpr std::string_view kMaxBody = "max_body";
+/// This pair holds the value of strip_prefix that one route has for itself. An older proxy would give the worker wrong
+/// paths, so the name makes it refuse the task (see options.h).
+inline constexpr std::string_view kOwnStrip = "require_strip";
 inline constexpr std::string_view kPlainHttp = "plain_http";
+inline constexpr std::string_view kRedirect = "redirect";
 inline constexpr std::string_view kRedirectFrom = "redirect_from";
 inline constexpr std::string_view kRedirectStatus = "redirect_status";
 inline constexpr std::string_view kRedirectTo = "redirect_to";
 inline constexpr std::string_view kRequestHeader = "request_header";
+inline constexpr std::string_view kRespond = "respond";
 inline constexpr std::string_view kResponseHeader = "response_header";
 inline constexpr std::string_view kSticky = "sticky";
 inline constexpr std::string_view kStripOnly = "strip_only";
@@ -73,6 +78,7 @@ struct OptionSpec {  // NOLINT(clang-analyzer-optin.performance.Padding): there 
   /// route with a different value. Set this for options that change the requests that the servers receive.
   bool tasks_must_agree = false;
   bool is_internal = false;  // If true, shoal sets the option itself, and users cannot give it.
+  bool takes_lines = false;  // If true, the user's text may have line ends and tabs, which `parse` must replace.
 
   [[nodiscard]] bool is_list() const { return form == Form::kSet || form == Form::kSequence; }
 };

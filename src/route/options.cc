@@ -31,7 +31,10 @@ bool is_pair_name(std::string_view name) {
   return !name.empty() && name != kStripPrefix && std::all_of(name.begin(), name.end(), is_allowed);
 }
 
-bool is_unknown_protection(std::string_view name) { return without_route_number(name).starts_with(kProtectionPrefix); }
+bool is_unknown_protection(std::string_view name) {
+  name = without_route_number(name);
+  return name.starts_with(kProtectionPrefix) && find_option(name) == nullptr;
+}
 
 bool has_form(std::string_view name, Form form) {
   const OptionSpec* const option = find_option(without_route_number(name));
@@ -41,9 +44,10 @@ bool has_form(std::string_view name, Form form) {
 bool is_off(const Values& values) { return values.size() == 1 && values.front() == kOff; }
 
 /// Option values must not contain control characters, because a newline could inject an HTTP header.
-bool has_control_character(std::string_view value) {
-  return std::any_of(value.begin(), value.end(),
-                     [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
+bool has_control_character(std::string_view value, std::string_view except = {}) {
+  return std::any_of(value.begin(), value.end(), [except](char c) {
+    return (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) && except.find(c) == std::string_view::npos;
+  });
 }
 
 /// Appends the elements of an encoded value to `out`. Returns false if the value is malformed.
@@ -64,7 +68,9 @@ std::string joined_with_commas(const Values& values) {
 
 /// Parses what a user has written for one option, and adds it to `values`.
 std::string add_elements(const OptionSpec& option, std::string_view written, Values& values) {
-  if (has_control_character(written)) return "has a control character; remove it";
+  if (has_control_character(written, option.takes_lines ? kWhiteSpace : "")) {
+    return "has a control character; remove it";
+  }
   if (!option.is_list()) values.clear();
   // A protection has a parser that accepts only the exact word "off", and a message may be any text.
   if (!option.protects && !option.is_internal && (written == kOff || written == "false")) {
@@ -87,6 +93,11 @@ std::string add_elements(const OptionSpec& option, std::string_view written, Val
 }
 
 }  // namespace
+
+std::string stored_name(std::string_view option, std::size_t route_number) {
+  if (route_number == 0) return std::string(option);
+  return std::to_string(route_number).append(".").append(option == kStripPrefix ? kOwnStrip : option);
+}
 
 Options::Options(bool has_strip_word, const Pairs& pairs) : text_(has_strip_word ? kStripWord : "") {
   for (const auto& [name, values] : pairs) {
@@ -141,11 +152,10 @@ Options::Pairs Options::decoded() const {
 }
 
 std::string Options::set(const OptionSpec& option, std::string_view written, std::size_t route_number) {
-  const std::string name = (route_number == 0 ? "" : std::to_string(route_number) + ".").append(option.name);
+  const std::string name = stored_name(option.name, route_number);
   Values values = values_of(name);
   if (std::string wrong = add_elements(option, written, values); !wrong.empty()) return wrong;
-  if (option.name == kStripPrefix) {
-    if (route_number != 0) return "cannot be given for one route; it applies to all routes of a service";
+  if (name == kStripPrefix) {
     *this = Options(!is_off(values), decoded());
     return {};
   }

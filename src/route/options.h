@@ -9,7 +9,7 @@
 //
 // A pair whose name is not in option_table() is kept and forwarded to other proxies, because a newer release may
 // understand it. Such a pair is never passed to HAProxy. If its name begins with "require_", it counts as a protection
-// that this release cannot apply, and the route answers 503.
+// that this release cannot apply: the proxy refuses a task that has it, and a route that has it answers 503.
 #pragma once
 
 #include <cstddef>
@@ -26,6 +26,9 @@ namespace shoal::route {
 inline constexpr std::string_view kStripWord = "strip";
 /// This pair takes the place of text that could not be read, because that text may have been a protection.
 inline constexpr std::string_view kUnreadable = "require_repair";
+
+/// Returns the name of the pair that holds an option for the route with this number, or for all routes if that is 0.
+[[nodiscard]] std::string stored_name(std::string_view option, std::size_t route_number);
 
 class Options {
  public:

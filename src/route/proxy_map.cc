@@ -11,6 +11,7 @@
 #include "base/endpoint.h"
 #include "base/hash.h"
 #include "base/words.h"
+#include "route/answers.h"
 #include "route/inheritance.h"
 #include "route/path_guards.h"
 #include "route/percent.h"
@@ -38,6 +39,25 @@ std::vector<std::string> hex_prefixes(const Cidr& range) {
   std::vector<std::string> out;
   out.reserve(choices);
   for (std::size_t digit = first; digit < first + choices; ++digit) out.push_back(whole + kHexDigits[digit]);
+  return out;
+}
+
+/// Returns the fields that the rules of proxy/answer_rules.cc read.
+std::string answer_fields(std::string_view route, const Answer& answer, const Options& options) {
+  std::string out;
+  const auto add = [&out](std::string_view name, std::string_view text) {
+    // A route's stored options leave the same marks unencoded, so their limit of length also bounds this value.
+    if (!text.empty()) out.append(name).append("=").append(percent_encoded(text, "-._~:/=*'+")).append("&");
+  };
+  add("status", std::to_string(answer.status));
+  add("location", answer.location);
+  if (answer.keeps_path) add("below", std::string(path_of(route)) + "|");
+  if (!answer.location.empty() && answer.keeps_query()) add("query", "1");
+  for (const auto& [name, value] : headers_of_answer(answer, options)) {
+    if (is_answer_header(name)) add("h-" + name, value);
+  }
+  if (answer.line_ends() > 0) add("lines", std::to_string(answer.line_ends() + 1));
+  add("body", answer.body);
   return out;
 }
 
@@ -153,15 +173,20 @@ class ProxyMap {
     const auto add = [&options](std::string_view name, std::string_view text) {
       if (!text.empty()) options.append(name).append("=").append(text).append("&");
     };
+    const std::optional<Answer> answer = answer_of(target.options);
     if (!target.options.pairs().empty()) {
-      for (const OptionSpec& option : option_table()) add(option.name, option_text(option, route, target));
+      for (const OptionSpec& option : option_table()) {
+        const bool is_in_answer = option.name == kRedirect || option.name == kRespond || option.name == kResponseHeader;
+        if (!answer || !is_in_answer) add(option.name, option_text(option, route, target));
+      }
     }
+    if (answer) options += answer_fields(route, *answer, target.options);
     add("path_check", path_guards_.check_of(route, target));
     if (const auto guard = out_.find(guard_key(target.backend)); guard != out_.end()) add("guard", guard->second);
     const auto names = auth_names_.find(target.backend);
     if (names != auth_names_.end() && names->second.size() > target.options.values_of(kAuth).size())
       add("other_auth", "1");
-    const std::string destination = destination_of(route, target);
+    const std::string destination = answer ? std::string(kAnswerBackend) : destination_of(route, target);
     return options.empty() ? destination : "&" + destination + "&" + options;
   }
 

@@ -12,6 +12,11 @@
 // The value of a route with options begins with "&", so that one test sends all other requests past the rules for
 // options. The haproxy.cfg of an older release takes such a value for an unknown backend, and answers 503.
 //
+// A route with the option `redirect` or `respond` leads to the backend shoal_answer. In place of that option and of
+// response_header, its value has `status`, `body`, `location`, and `h-NAME` for each header. It has `query` if the
+// redirect keeps the query, and `below` with the route's path and a "|" if the redirect keeps the rest of the path.
+// `lines` counts the lines of a body that has several.
+//
 // A value that begins with "&?" makes routes.lua choose the route. It has the length of its key, and then the required
 // headers and the value of each route with that key, best match first.
 //

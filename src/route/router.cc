@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "route/answers.h"
 #include "route/inheritance.h"
 #include "route/option_values.h"
 
@@ -86,6 +87,7 @@ void Router::leave_backend(TaskId id, Claimant& claimant) {
   const std::optional<Task> task = std::exchange(claimant.counted, std::nullopt);
   if (!task) return;
   uncount(*task);
+  note_stripping(*task);
   const auto known = backends_.find(task->backend);
   known->second.tasks.erase(id);
   known->second.disputes.clear();
@@ -129,6 +131,7 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
       if (may_serve(task.role) && demands_.add(demand, changes() + 1)) ++rule_changes_;
     }
     if (const std::optional<Task> before = std::exchange(claimant.counted, task)) uncount(*before);
+    if (!was_counted) note_stripping(task);
     retire_demands(task.backend);
   }
   if (verdict.is_admitted && task.declaration.is_protected()) {
@@ -169,9 +172,17 @@ bool Router::is_left_over(std::string_view route) const {
 Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const Task& task, const std::string& route,
                             const Target& wanted) const {
   const auto refused = [&route](const std::string& why) { return Claim{Outcome::kRefused, about_route(route, why)}; };
+  const auto barred = [&route](std::string_view option) {
+    const std::string why =
+        "has another task." + std::string(option) + " in its backend's other tasks; stop those first";
+    return Claim{Outcome::kRefused, about_route(route, why), true};
+  };
   if (const auto fixed = rules_.fixed.find(route); fixed != rules_.fixed.end()) {
-    if (fixed->second.backend == wanted.backend) return {Outcome::kHeld};
-    return refused("leads to the backend `" + fixed->second.backend + "` by proxy.routes; change one of the two");
+    if (fixed->second.backend != wanted.backend) {
+      return refused("leads to the backend `" + fixed->second.backend + "` by proxy.routes; change one of the two");
+    }
+    const bool disagrees = !decides_stripping(fixed->second.options) && strips_differently(id, route, wanted);
+    return disagrees ? barred(kStripPrefix) : Claim{Outcome::kHeld};
   }
   if (!rules_.applies_options && (needs_proxy(route) || wanted.options.is_on(kRedirectTo))) {
     return refused("needs `shoal proxy`, and a HAProxy with Lua");
@@ -197,10 +208,7 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const Task& task, co
                             ? "which has tasks; stop those, or join it with --backend " + owner
                             : "whose tasks no longer claim it; free it with `shoal routes --remove`"));
       }
-      Claim claim = refused("has another task." + std::string(conflict->name) +
-                            " in its backend's other tasks; stop those first");
-      claim.bars_task = true;
-      return claim;
+      return barred(conflict->name);
     }
     if (is_own && !task.former.empty()) return {Outcome::kHeld};
     if (may_have_unknown_tasks(now_ms, *entry)) return {Outcome::kWaits, {}, is_own};
@@ -216,6 +224,32 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const Task& task, co
   if (!lacks_room) return {Outcome::kFree};
   return refused("exceeds the limit of " + std::to_string(kRoutesMax) + " routes and " + std::to_string(kBackendsMax) +
                  " backends; remove unused ones with `shoal routes --remove`");
+}
+
+bool Router::strips_differently(TaskId id, const std::string& route, const Target& wanted) const {
+  const auto backend = backends_.find(wanted.backend);
+  if (backend == backends_.end() || path_of(route).size() <= 1) return false;
+  // The admitted tasks agree with each other, so the first one that claims the route speaks for all.
+  for (const TaskId other : backend->second.tasks) {
+    for (const ClaimedRoute& claimed : tasks_.find(other)->second.claims.routes) {
+      if (other != id && claimed.route == route) return claimed.options.conflict_with(wanted.options) != nullptr;
+    }
+  }
+  return false;
+}
+
+void Router::note_stripping(const Task& task) {
+  if (fixed_backends_.contains(task.backend) && task.declaration.routes.find('/') != std::string::npos) ++rule_changes_;
+}
+
+StrippedPaths Router::stripped_paths_of(std::string_view backend) const {
+  StrippedPaths out;
+  if (const auto known = backends_.find(backend); known != backends_.end()) {
+    for (const TaskId id : known->second.tasks) out.add(tasks_.find(id)->second.claims);
+  }
+  // The demands speak for the tasks that are restarting, or that this proxy has not heard from since its own start.
+  demands_.add_stripped_paths(backend, out);
+  return out;
 }
 
 bool Router::has_too_many_header_routes(const std::string& route) const {
@@ -462,7 +496,8 @@ Router::Objection Router::objection_to_removal(std::string_view route) const {
   if (rules_.fixed.contains(route)) return needed("is in proxy.routes; remove it there");
   const Entry* const entry = table_.find(route);
   if (entry == nullptr || entry->is_removed() || is_maintenance_key(route)) {
-    if (in_force().contains(route)) return needed("keeps a wildcard route's protection, and ends with that route");
+    if (in_force().contains(route))
+      return needed("serves a wildcard route's protection or ACME's challenges, and ends with the route above it");
     return {about_route(route, "does not exist; `shoal routes` lists all")};
   }
   const auto claims =
@@ -532,6 +567,7 @@ Options Router::options_in_force(const std::string& route, const Target& target,
   Options options = target.options;
   if (is_fixed) {
     options = Options(target.options.strips_prefix(), demands.oldest_for(route).pairs());
+    if (has_answer(target.options)) options.put(target.options.is_on(kRedirect) ? kRespond : kRedirect, {});
   } else if (!options.pairs().empty()) {
     options = options.checked(option_table());
     if (options.is_on(kRedirectTo)) return options;  // No request for this route reaches a task.
@@ -547,9 +583,12 @@ Routes Router::in_force() const { return in_force_without({}); }
 Routes Router::in_force_without(std::string_view removed) const {
   DemandIndexes demands = demands_.indexes();
   Routes out;
+  std::map<std::string_view, StrippedPaths> stripped;
+  for (const std::string& backend : fixed_backends_) stripped.emplace(backend, stripped_paths_of(backend));
   for (const auto& [route, target] : rules_.fixed) {
-    out.emplace_hint(out.end(), route,
-                     Target{target.backend, options_in_force(route, target, true, demands[target.backend])});
+    Options options = options_in_force(route, target, true, demands[target.backend]);
+    if (!decides_stripping(target.options)) options = stripped[target.backend].applied_to(route, options);
+    out.emplace_hint(out.end(), route, Target{target.backend, std::move(options)});
   }
   for (const auto& [route, row] : table_.rows()) {
     const Target& target = row.entry.target;
@@ -558,9 +597,12 @@ Routes Router::in_force_without(std::string_view removed) const {
     if (!is_allowed(route) || rules_.reserved.contains(target.backend)) continue;
     out.emplace(route, Target{target.backend, options_in_force(route, target, false, demands[target.backend])});
   }
+  if (rules_.applies_options) spare_challenges(out);
   inherit_protection(rules_.fixed, demands, out);
   for (auto& [route, target] : out) {
-    if (!target.options.pairs().empty()) target.options = target.options.without_off();
+    if (target.options.pairs().empty()) continue;
+    target.options = target.options.without_off();
+    if (rules_.applies_options && has_answer(target.options)) target.options = without_worker_options(target.options);
   }
   return out;
 }

@@ -283,6 +283,11 @@ class Router {
   void retire_all_demands();
   [[nodiscard]] Options options_in_force(const std::string& route, const Target& target, bool is_fixed,
                                          const DemandIndex& demands) const;
+  /// Returns true if another task of the backend claims the route, and differs from `wanted` in strip_prefix.
+  [[nodiscard]] bool strips_differently(TaskId id, const std::string& route, const Target& wanted) const;
+  /// Counts a change if the task, which joins or leaves its backend, may decide what a route in the settings strips.
+  void note_stripping(const Task& task);
+  [[nodiscard]] StrippedPaths stripped_paths_of(std::string_view backend) const;
   [[nodiscard]] Routes in_force_without(std::string_view removed) const;
   /// Returns a route in use that would lose a protection if `route` were removed, or an empty string. Routes that
   /// are older than `since_ms` do not count.

@@ -12,8 +12,10 @@
 #include "base/safe_text.h"
 #include "base/words.h"
 #include "input.h"
+#include "route/foreign_placeholders.h"
 #include "route/proposal.h"
 #include "route/proxy_map.h"
+#include "route/redirect_loops.h"
 #include "route/url.h"
 #include "target.h"
 
@@ -50,6 +52,7 @@ void take_url(std::string_view line) {
 void take_line(std::string_view line, route::Router::TaskId id, route::Router& router) {
   take_options(line);
   take_url(line);
+  SHOAL_ASSERT(line.find(route::foreign_placeholder_in(line)) != std::string_view::npos);
   SHOAL_ASSERT(route::routes_matching(line).back() == route::kAnyHost);
   // The words with an equals sign are the task's options, so that valid routes and valid options can meet.
   std::string routes;
@@ -61,6 +64,7 @@ void take_line(std::string_view line, route::Router::TaskId id, route::Router& r
   const route::Router::Grant& verdict =
       router.set_task(id, id, {"b" + std::to_string(id % 3), {routes, options}, true});
   SHOAL_ASSERT(plain_text(verdict.refusal) == verdict.refusal);
+  if (options.is_on(route::kRedirect)) static_cast<void>(route::looping_route(router.in_force()));
   for (const std::string& granted : verdict.granted) {
     SHOAL_ASSERT(route::is_route(granted) && route::is_backend_name(route::backend_name_of(granted)));
   }

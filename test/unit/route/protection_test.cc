@@ -65,6 +65,26 @@ TEST_CASE_FIXTURE(Proxy, "The stricter value applies at once, and other options 
   CHECK(options_of("a.com") == "allow=10.0.0.0/8 auth=b max_body=2M sticky=true timeout=2s");
 }
 
+TEST_CASE_FIXTURE(Proxy, "A route in the settings strips what its tasks strip, also after a restart") {
+  set_fixed({{"a.com/x", {"web", Options(false, "timeout=1s")}}});
+  const auto start = [this](Router::TaskId id, bool strips) {
+    return router.set_task(++now_ms, id, {"web", {"a.com/x", Options(strips, "")}, true}).is_admitted;
+  };
+  CHECK(start(1, true));
+  CHECK_FALSE(start(2, false));
+  CHECK(options_of("a.com/x") == "strip timeout=1s");
+  restart();
+  CHECK(options_of("a.com/x") == "strip timeout=1s");
+  const std::uint64_t before = router.changes();
+  CHECK(start(2, false));
+  CHECK((options_of("a.com/x") == "timeout=1s" && router.changes() > before));
+}
+
+TEST_CASE_FIXTURE(Proxy, "The copy of a redirect for a wildcard's protected path leads to the same place") {
+  claim(1, "b.a.com *.a.com/admin", "1.redirect=https://c.com/* 2.auth=a");
+  CHECK(options_of("b.a.com/admin") == "auth=a redirect=https://c.com/admin/*");
+}
+
 TEST_CASE_FIXTURE(Proxy, "An entry from another proxy cannot take a task's protection away") {
   claim(1, "a.com", "auth=a");
   Entry stripped = *router.table().find("a.com");
