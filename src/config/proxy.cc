@@ -9,6 +9,7 @@
 #include "base/words.h"
 #include "config/https.h"
 #include "config/limits.h"
+#include "config/route_advice.h"
 #include "config/route_options.h"
 #include "config/text.h"
 #include "config/values.h"
@@ -57,8 +58,11 @@ void check_fixed_routes(Loaded& loaded) {
   const Proxy& proxy = loaded.config.proxy;
   warn_of_parameters(
       proxy.routes, [](const auto& row) -> const std::string& { return row.first; }, "proxy.routes", loaded);
+  advise_on_options(proxy.routes, {}, "proxy.routes", loaded);
   for (const auto& [route, target] : proxy.routes) {
-    if (!proxy.is_on && (route::needs_proxy(route) || !target.options.pairs().empty())) {
+    route::Options of_proxy = target.options;
+    of_proxy.put(route::kOwnStrip, {});
+    if (!proxy.is_on && (route::needs_proxy(route) || !of_proxy.pairs().empty())) {
       return loaded.refuse("proxy.routes",
                            in_quotes(route) + " needs `shoal proxy`; a sidecar knows only plain routes and strip");
     }
@@ -268,6 +272,7 @@ void check_routed_services(Loaded& loaded) {
     }
     warn_of_parameters(
         service.routes, [](const std::string& route) -> const std::string& { return route; }, route_key, loaded);
+    advise_on_options(service.declaration(), option_key, loaded);
     // read_routes() has checked the size of the routes, but without their options.
     if (service.declaration().announced_size() > route::kAnnouncedSizeMax) {
       loaded.refuse(option_key,

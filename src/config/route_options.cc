@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/words.h"
 #include "config/text.h"
+#include "route/answers.h"
 #include "route/claims.h"
 
 namespace shoal::config {
@@ -44,8 +46,8 @@ std::string read_one_option(std::string_view word, std::size_t route_number, rou
   if (!has_value && option->form != route::OptionSpec::Form::kBoolean)
     return name + " needs a value; write " + name + "=VALUE";
   const std::string_view value = has_value ? unquoted(word) : "true";
-  const std::string stored = (route_number == 0 ? "" : std::to_string(route_number) + ".") + name;
-  const route::Values before = name == route::kStripPrefix ? route::Values() : out.values_of(stored);
+  const std::string stored = route::stored_name(name, route_number);
+  const route::Values before = stored == route::kStripPrefix ? route::Values() : out.values_of(stored);
   if (const std::string wrong = out.set(*option, value, route_number); !wrong.empty()) {
     return name + " = " + in_quotes(value) + " " + wrong;
   }
@@ -72,17 +74,53 @@ std::string read_service_option(std::string_view word, const std::vector<std::st
   return read_one_option(word.substr(first.size()), number, out);
 }
 
-/// Removes and returns the next word. A value in quotes, as in name='a b', may contain spaces.
-std::string_view take_option_word(std::string_view& text) {
+/// Returns the offset of the quote that closes the one at `open`, or the size of the text. Two quotes in a row stand
+/// for one, and close nothing.
+std::size_t closing_quote(std::string_view text, std::size_t open) {
+  std::size_t at = text.find(text[open], open + 1);
+  while (at < text.size() - 1 && text[at + 1] == text[open]) at = text.find(text[open], at + 2);
+  return std::min(at, text.size());
+}
+
+/// Removes and returns the next word. A value in quotes, as in name='a b', may contain spaces, and loses its quotes.
+/// Returns nullopt if a quote is not closed.
+std::optional<std::string> take_option_word(std::string_view& text) {
   text = trimmed(text);
   std::size_t end = std::min(text.find_first_of(kWhiteSpace), text.size());
   const std::size_t value = text.find('=') + 1;
+  std::string word(text.substr(0, end));
   if (value > 0 && value < end && (text[value] == '\'' || text[value] == '"')) {
-    end = std::min(text.find(text[value], value + 1), text.size() - 1) + 1;
+    const std::size_t close = closing_quote(text, value);
+    if (close == text.size()) return std::nullopt;
+    word = text.substr(0, value);
+    for (std::size_t i = value + 1; i < close; i += text[i] == text[value] ? 2 : 1) word += text[i];
+    end = close + 1;
   }
-  const std::string_view word = text.substr(0, end);
   text.remove_prefix(end);
   return word;
+}
+
+/// Returns an equivalent of the service's options without a route's own strip_prefix, if there is one. Older proxies
+/// refuse a task that has such a value.
+route::Options with_shared_strip(const Service& service) {
+  const route::Declaration declared = service.declaration();
+  route::Options rest = declared.options;
+  for (std::size_t number = 1; number <= service.routes.size(); ++number) {
+    rest.put(route::stored_name(route::kStripPrefix, number), {});
+  }
+  if (rest == declared.options) return rest;
+  const auto effect_of = [&declared](const route::Options& options) {
+    route::Routes out;
+    for (const auto& [route, own] : route::claims_of({declared.routes, options}).routes) {
+      out.emplace(route, route::target_for(route, {}, own));
+    }
+    return out;
+  };
+  for (const bool strips : {false, true}) {
+    route::Options shared(strips, rest.pairs());
+    if (effect_of(shared) == effect_of(declared.options)) return shared;
+  }
+  return declared.options;
 }
 
 }  // namespace
@@ -119,6 +157,10 @@ std::string settle_routes(Service& service) {
   for (const std::string& word : service.written_options) {
     if (std::string wrong = read_service_option(trimmed(word), service.routes, options); !wrong.empty()) return wrong;
   }
+  if (service.routes.size() != 1 && route::has_answer(options.for_route(0))) {
+    return "redirect and respond need a route of their own; add that route, and name it as in \"app.example.com/old "
+           "redirect=/new\"";
+  }
   if (service.routes.empty()) {
     service.route_options = options;
     return route::claims_of(service.declaration()).option_fault;
@@ -134,6 +176,15 @@ std::string settle_routes(Service& service) {
       return route::about_route(written, wrong);
     }
     narrowed.push_back(std::move(claimed.front().route));
+    if (options.is_on(route::stored_name(route::kStripPrefix, narrowed.size())) &&
+        route::path_of(narrowed.back()).empty()) {
+      return route::about_route(written, "has no prefix to strip; give strip_prefix to a route with a path");
+    }
+    // An older proxy would drop redirect_status from this route, so the status goes into the value of `redirect` here.
+    if (const route::Values target = claimed.front().options.values_of(route::kRedirect); !target.empty()) {
+      options.put(route::kRedirect, {});
+      options.put(route::stored_name(route::kRedirect, narrowed.size()), target);
+    }
   }
   for (std::size_t number = 0; number <= narrowed.size(); ++number) {
     const std::string prefix = number == 0 ? "" : std::to_string(number) + ".";
@@ -142,6 +193,7 @@ std::string settle_routes(Service& service) {
   }
   service.routes = std::move(narrowed);
   service.route_options = options;
+  service.route_options = with_shared_strip(service);
   // check_routed_services() has better advice for a declaration that is too long.
   if (service.declaration().announced_size() > route::kAnnouncedSizeMax) return {};
   const route::Claims claims = route::claims_of(service.declaration());
@@ -149,9 +201,14 @@ std::string settle_routes(Service& service) {
 }
 
 std::string read_fixed_options(std::string_view words, route::Options& out) {
-  for (std::string_view word; !(word = take_option_word(words)).empty();) {
-    std::string wrong = read_one_option(word == route::kStripWord ? route::kStripPrefix : word, 0, out);
-    if (!wrong.empty()) return wrong;
+  while (!trimmed(words).empty()) {
+    const std::optional<std::string> word = take_option_word(words);
+    if (!word) return "a quote is not closed on its line; close it, and write a line end in a body as \\n";
+    std::string_view option = *word == route::kStripWord ? route::kStripPrefix : *word;
+    if (std::string wrong = read_one_option(option, 0, out); !wrong.empty()) return wrong;
+    // A route that says nothing about strip_prefix follows its tasks, so the value "false" has to be stored.
+    if (find_user_option(take_until(option, '='))->name != route::kStripPrefix) continue;
+    out.put(route::kOwnStrip, out.strips_prefix() ? route::Values() : route::Values{std::string(route::kOff)});
   }
   return {};
 }
@@ -161,7 +218,7 @@ std::vector<std::string_view> split_fixed_routes(std::string_view text) {
   std::size_t begin = 0;
   for (std::size_t at = 0; at < text.size(); ++at) {
     const std::string_view rest = text.substr(at);
-    if (rest.starts_with("='") || rest.starts_with("=\"")) at = std::min(text.find(rest[1], at + 2), text.size());
+    if (rest.starts_with("='") || rest.starts_with("=\"")) at = closing_quote(text, at + 1);
     if (rest[0] != ',') continue;
     // After an option, the comma continues its list unless a route and a backend follow.
     const std::string_view before = text.substr(begin, at - begin);

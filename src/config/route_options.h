@@ -20,7 +20,7 @@ void merge_route_options(const Words& stronger, Words& words);
 /// Applies the service's `written_options` to its `written_routes`, and sets its `routes` and `route_options`.
 [[nodiscard]] std::string settle_routes(Service& service);
 /// Parses the options that follow the backend in an entry of proxy.routes. Each is "strip" or NAME=VALUE, where the
-/// value may be in quotes.
+/// value may be in quotes. Inside them, that quote is written twice.
 [[nodiscard]] std::string read_fixed_options(std::string_view words, route::Options& out);
 /// Splits the text of proxy.routes at the commas and line ends that separate its entries. A comma in an option's value
 /// is no separator.

@@ -278,6 +278,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   const admin::RouteList all = list_states();
   status::add_route_findings(all, proxy::own_sections(config_.proxy.lines, "backend"), out);
   status::add_exemption_findings(router_, out);
+  status::add_loop_findings(router_, out);
   status::add_kept_protection_findings(router_, out);
   status::add_stray_findings(router_, out);
   if (reloads_ != nullptr) status::add_lockout_findings(all, router_, reloads_->inputs().auth, out);

@@ -11,6 +11,7 @@ std::string url_headline(const UrlVerdict& verdict) {
   if (verdict.result == UrlResult::kRedirected) {
     return "is redirected (" + std::to_string(verdict.status) + ") to " + plain_text(verdict.location);
   }
+  if (verdict.result == UrlResult::kAnswered) return "gets " + std::to_string(verdict.status) + " from the proxy";
   if (verdict.status != 0) return "gets " + std::to_string(verdict.status);
   switch (verdict.result) {
     case UrlResult::kServed: return "is served";
@@ -20,6 +21,7 @@ std::string url_headline(const UrlVerdict& verdict) {
     case UrlResult::kAdding: return "is not served yet";
     case UrlResult::kNoCertificate: return "fails in the TLS handshake";
     case UrlResult::kRedirected:
+    case UrlResult::kAnswered:
     case UrlResult::kStarting:
     case UrlResult::kMaintenance:
     case UrlResult::kClosed:

@@ -8,6 +8,7 @@
 #include "cli/control_text.h"
 #include "cli/show/routes_text.h"
 #include "cli/tasks/task_choice.h"
+#include "route/answers.h"
 #include "route/route.h"
 
 namespace shoal::cli {
@@ -132,6 +133,10 @@ class UrlJudge {
     return lookup_.route && !lookup_.route->ignores_options ? lookup_.route->option(name) : std::nullopt;
   }
 
+  [[nodiscard]] std::optional<route::Answer> answer() const {
+    return route::answer_of(option(route::kRedirect).value_or(""), option(route::kRespond).value_or(""));
+  }
+
   /// Is like conclude(), for an answer that keeps the request from reaching a fault that was found before.
   void intercept(UrlResult result, int status, std::string_view reason, std::string_view fix) {
     if (out_.status != 0) out_.notes.push_back("besides, " + out_.reason);
@@ -141,6 +146,12 @@ class UrlJudge {
   /// Goes through the options in the reverse order of their rules, which is that of route::option_table().
   void judge_options(const admin::RouteRow& row) {
     if (row.state == admin::RouteState::kAdding) return;
+    if (const std::optional<route::Answer> own = answer()) {
+      const bool redirects = !own->location.empty();
+      out_.servers.clear();
+      conclude(redirects ? UrlResult::kRedirected : UrlResult::kAnswered, own->status,
+               redirects ? "the route has the option redirect" : "the route has the option respond", "");
+    }
     if (row.fault)
       intercept(UrlResult::kClosed, 503, *row.fault, "do what the reason says; until then it stays closed");
     if (row.ignores_options && !row.fault) {
@@ -183,6 +194,10 @@ class UrlJudge {
     if (!out_.redirect.empty()) static_cast<void>(route::parse_url(out_.redirect, target));
     if (const auto host = option(route::kRedirectTo)) {
       target.host = *host;
+    } else if (const std::optional<route::Answer> own = answer()) {
+      target.path = own->location_for(lookup_.route->route, url_.path, url_.query);
+      if (!target.path.starts_with('/')) return target.path;
+      target.query.clear();
     } else {
       target.path += '/';
     }
@@ -348,8 +363,9 @@ class UrlJudge {
 
 std::string_view to_text(UrlResult result) {
   static constexpr std::string_view kWords[] = {
-      "served",      "own_lines", "challenge", "redirected", "held",    "adding",   "starting",       "maintenance",
-      "unavailable", "empty",     "closed",    "ambiguous",  "refused", "no_route", "no_certificate", "not_listening"};
+      "served",    "own_lines", "challenge",   "redirected",     "answered",     "held",
+      "adding",    "starting",  "maintenance", "unavailable",    "empty",        "closed",
+      "ambiguous", "refused",   "no_route",    "no_certificate", "not_listening"};
   static_assert(std::size(kWords) == static_cast<std::size_t>(UrlResult::kNotListening) + 1);
   return kWords[static_cast<std::size_t>(result)];
 }

@@ -22,6 +22,7 @@ enum class UrlResult : std::uint8_t {
   kOwnLines,
   kChallenge,
   kRedirected,
+  kAnswered,
   kHeld,
   kAdding,
   kStarting,

@@ -4,7 +4,9 @@
 #include <map>
 
 #include "base/words.h"
+#include "route/foreign_placeholders.h"
 #include "route/inheritance.h"
+#include "route/redirect_loops.h"
 #include "route/route.h"
 
 namespace shoal::status {
@@ -68,6 +70,7 @@ void add_open_twin_finding(const admin::RouteList& all, std::vector<admin::Findi
   for (const RouteRow& open : all.routes) {
     const auto paths = protected_paths.find(open.backend);
     if (paths == protected_paths.end() || is_protected(open) || open.option(route::kRedirectTo)) continue;
+    if (!open.ignores_options && (open.option(route::kRedirect) || open.option(route::kRespond))) continue;
     for (const auto& [path, guarded] : paths->second) {
       const std::string twin = std::string(route::host_of(open.route)).append(stripped_part_of(open)).append(path);
       const std::vector<std::string> matching = route::routes_matching(twin);
@@ -95,6 +98,14 @@ bool has_no_common_user(std::string_view names, const config::AuthSchemes& schem
   }
   const auto is_in_all = [lists](const auto& one) { return one.second == lists; };
   return lists > 0 && std::none_of(memberships.begin(), memberships.end(), is_in_all);
+}
+
+route::PlaceholderNote placeholder_note_of(const RouteRow& row) {
+  for (std::string_view option : row.options) {
+    const std::string_view name = take_until(option, '=');
+    if (route::PlaceholderNote note = route::placeholder_note(name, option); !note.fault.empty()) return note;
+  }
+  return {};
 }
 
 void add_maintenance_findings(const admin::RouteList& all, std::vector<admin::Finding>& out) {
@@ -144,6 +155,11 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
                               "that has no effect, because shoal adds no lines to such a backend",
                               "write the HAProxy lines for it in proxy.lines.sections, and remove it from the route"));
   }
+  const RouteGroup copied(all, [](const RouteRow& row) { return !placeholder_note_of(row).fault.empty(); });
+  if (const RouteRow* const row = copied.first()) {
+    const route::PlaceholderNote note = placeholder_note_of(*row);
+    out.push_back(copied.finding(note.fault, "the header does not have the value that is meant", note.fix));
+  }
   add_open_twin_finding(all, out);
   add_maintenance_findings(all, out);
 }
@@ -170,6 +186,16 @@ void add_lockout_findings(const admin::RouteList& all, const route::Router& rout
                                     "it keeps the protection that an earlier task has given it",
                                     "if that is not meant, remove it with `shoal routes --remove`", admin::kInfo));
   }
+}
+
+void add_loop_findings(const route::Router& router, std::vector<admin::Finding>& out) {
+  if (!router.rules().applies_options) return;
+  const route::Routes routes = router.in_force();
+  const std::string looping = route::looping_route(routes);
+  if (looping.empty()) return;
+  out.push_back({looping, "the route redirects in a loop", "its clients never get a page",
+                 "follow its redirects with `shoal explain`, and change or remove one of those routes", admin::kError,
+                 routes.at(looping).backend});
 }
 
 void add_kept_protection_findings(const route::Router& router, std::vector<admin::Finding>& out) {

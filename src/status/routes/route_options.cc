@@ -3,6 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "route/answers.h"
+
 namespace shoal::status {
 namespace {
 
@@ -35,6 +37,7 @@ void describe_options(const route::Options& options, const route::Router::Rules&
   if (row.state == admin::RouteState::kAdding || row.state == admin::RouteState::kRemoving) return;
   if (row.fault) row.state = admin::RouteState::kUnavailable;
   if (row.ignores_options) return;
+  if (route::has_answer(options) && !row.fault) row.state = admin::RouteState::kActive;
   if (row.maintenance_message) row.state = admin::RouteState::kMaintenance;
   if (options.is_on(route::kRedirectTo)) row.state = admin::RouteState::kActive;
 }

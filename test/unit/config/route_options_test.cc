@@ -88,7 +88,10 @@ TEST_CASE("A wrong route option is refused with its name, its value and a fix") 
       {"'max_body=big'", "max_body = \"big\" is not a size"},
       {"'b.com auth=staff'", "\"b.com\" is not a route of this service"},
       {"'redirect_from=a.com'", "would redirect to itself"},
-      {"'a.com strip_prefix=true'", "applies to all routes"}};
+      {"'a.com strip_prefix=true', 'a.com strip_prefix=false'", "strip_prefix is given twice"},
+      {"'a.com strip_prefix=true'", "has no prefix to strip"},
+      {"'redirect=/login'", "redirects in a loop"},
+      {"'redirect=https://b.com', 'respond=200'", "both redirect and respond"}};
   for (const auto& row : rows) {
     const std::string said = declared("task.route = 'a.com'\ntask.route_option = [" + std::string(row.first) + "]");
     CHECK_MESSAGE(contains(said, row.second), said);
@@ -101,6 +104,50 @@ TEST_CASE("A wrong route option is refused with its name, its value and a fix") 
   CHECK(contains(declared("task.route_option = 'request_header=A: " + std::string(500, 'x') + "'"), "480 characters"));
   const Loaded pattern = loaded_with(std::string(kTask) + "task.route = 'a.com/users/:id'");
   CHECK((pattern.errors.empty() && contains(pattern.warnings.at(0).text, "write a.com/users,")));
+}
+
+TEST_CASE("A body arrives unchanged from every place") {
+  const std::string wanted = "a.com | respond=200%20%7B%22a%22:%20%22it's%2C%205%25%3B%20%C3%A9%22%7D";
+  const std::string value = R"(200 {"a": "it's, 5%; é"})";
+  const std::string in_json = R"("200 {\"a\": \"it's, 5%; é\"}")";
+  CHECK(declared("task.route = 'a.com'\ntask.route_option.respond = " + in_json) == wanted);
+  CHECK(declared("[[task.service]]\nname = 'web'\nroute = 'a.com'\nrespond = " + in_json) == wanted);
+  CHECK(declared("task.route = 'a.com'", {"SHOAL_ROUTE_OPTION=respond=" + value}) == wanted);
+  CHECK(declared("", {"SHOAL_TASK_SERVICE=name=web,route=a.com,respond=[" + in_json + "]"}) == wanted);
+  CHECK(declared("[[task.service]]\nname = 'web'\nroute = 'a.com'\nrespond = \"200 a\\nb\"") ==
+        "a.com | respond=200%20a%5Cnb");
+  const Loaded loaded = loaded_with(
+      "role = 'proxy'", {R"(SHOAL_PROXY_ROUTES=a.com web respond='200 {"a": "it''s, 5%; é"}',b.com web respond=404)"});
+  REQUIRE(loaded.config.proxy.routes.size() == 2);
+  CHECK("a.com | " + loaded.config.proxy.routes.at("a.com").options.text() == wanted);
+  CHECK(contains(proxy_error("proxy.routes = \"a.com web respond='200 " + std::string(5000, 'x') + "'\""), "4096"));
+  CHECK(
+      contains(declared("task.route = ['a.com', 'b.com']\ntask.route_option = 'respond=200'"), "a route of their own"));
+}
+
+TEST_CASE("A route's own strip_prefix is sent in the form that older proxies know, if that has the same effect") {
+  const std::string option = "\ntask.route_option = 'a.com/x strip_prefix=true'";
+  CHECK(declared("task.route = ['a.com', 'a.com/x']" + option) == "a.com a.com/x | strip");
+  CHECK(declared("task.route = ['a.com/y', 'a.com/x']" + option) == "a.com/y a.com/x | 2.require_strip=true");
+}
+
+TEST_CASE("Options that do not do what they suggest get a warning") {
+  const std::pair<const char*, const char*> rows[] = {
+      {"request_header='X-A: {remote_host}'", "X-Real-IP"},
+      {"request_header='X-A: $remote_addr'", "X-Real-IP"},
+      {"request_header='X-A: %[src]'", "X-Real-IP"},
+      {"request_header='X-A: $scheme'", "X-Forwarded-Proto"},
+      {"request_header='Host: {upstream_hostport}'", "write the value itself"},
+      {"response_header='X-A: ${NAME}'", "${NAME}"},
+      {"respond=200 response_header='X-A: 1'", "does not send the header x-a"},
+      {"respond=403", "allow=nobody"},
+      {R"(response_header='NEL: {"a":1} $5 $2y$abc {} 100%')", ""}};
+  for (const auto& row : rows) {
+    const Loaded loaded =
+        loaded_with("role = 'proxy'", {std::string("SHOAL_PROXY_ROUTES=a.com web,a.com/x web ") + row.first});
+    const std::string said = loaded.warnings.empty() ? "" : loaded.warnings.front().text;
+    CHECK_MESSAGE((loaded.errors.empty() && contains(said, row.second) && said.empty() == !*row.second), said);
+  }
 }
 
 TEST_CASE("A comma separates the entries of proxy.routes unless it is part of an option") {

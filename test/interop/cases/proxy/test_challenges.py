@@ -55,6 +55,15 @@ def test_a_challenge_that_the_proxy_does_not_know_is_an_ordinary_request(scene):
 
 
 @test(seconds=90, home="extra")
+def test_redirect_and_respond_hide_no_challenge(scene):
+    routes = [f"{APP} web", f"{APP}/.well-known web respond=410", f"{GUARDED} web redirect=https://other.test/*"]
+    proxy = proxy_with_token(scene, Pebble(scene), {"proxy": {"domains": ["example.com"], "routes": routes}})
+    serving_task(scene, proxy, "web", backend="web")
+    proxy.client.expect({f"{APP}{PATH}other": "web", f"{APP}/.well-known/other": 410})
+    check(proxy.client.get(f"{GUARDED}{PATH}own").body == "own.answer", "a redirect hides the proxy's own challenge")
+
+
+@test(seconds=90, home="extra")
 def test_the_proxy_answers_its_challenges_through_reloads(scene):
     proxy = proxy_with_token(scene, Pebble(scene))
     wrong, done = [], threading.Event()

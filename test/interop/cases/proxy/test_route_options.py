@@ -261,3 +261,18 @@ def test_the_proxy_protocol_is_read_only_from_trusted_addresses(scene):
         statuses = [raw_status(proxy.client, request, line) for line in lines]
         check(statuses == wanted, f"{name}: {statuses}")
         check(all(one["headers"]["x-forwarded-for"] == ["192.0.2.7"] for one in task.requests()), task.requests())
+
+
+@test(seconds=60)
+def test_one_route_is_stripped_and_a_line_in_the_settings_follows_its_task(scene):
+    proxy = Proxy(scene, more={"proxy": {"routes": [
+        f"{APP}/wiki wiki response_header='X-A: 1'", f"{APP}/wiki/admin wiki timeout=5m",
+        f"{APP}/wiki/raw wiki strip_prefix=false"]}})
+    wiki = serving(scene, proxy, "wiki", f"{APP}/wiki", backend="wiki", strip_prefix=True)
+    serving(scene, proxy, "web", f"{APP}/api", f"{APP}/api/up", f"{APP}/static",
+            options=[f"{APP}/api strip_prefix=true", f"{APP}/api/up max_body=1G"])
+    wanted = {"/wiki/x": "/x", "/wiki/admin/x": "/admin/x", "/wiki/raw/x": "/wiki/raw/x", "/api/x": "/x",
+              "/api/up/x": "/up/x", "/static/x": "/static/x"}
+    check((got := {path: seen(proxy.client, APP + path)["target"] for path in wanted}) == wanted, got)
+    proxy.wait_refused(option_task(scene, proxy, "unstripped", f"{APP}/wiki", backend="wiki"), "strip_prefix")
+    check(proxy.client.get(f"{APP}/wiki").headers["X-A"] == "1" and wiki.running(), "the line's header")

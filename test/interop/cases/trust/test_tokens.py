@@ -124,6 +124,8 @@ def test_a_task_that_lacks_the_right_token_is_told_why_and_stops_promptly(scene)
         "none": (None, without, ["requires a token", f"shoal token --route {APP}"]),
         "route": (good, {"task": {"route": [SHOP]}}, [SHOP, f"is not in the token {good.id}"]),
         "path": (good, {"task": {"route": [f"{APP}/login"]}}, [f"{APP}/login", f"is not in the token {good.id}"]),
+        "answer": (good, {"task": {"route": [APP, f"{SHOP}/x"], "route_option": [f"{SHOP}/x respond=200"]}},
+                   [f"{SHOP}/x", f"is not in the token {good.id}"]),
         "backend": (good, {"task": {"backend": "other"}}, ["backend other", f"is not in the token {good.id}"]),
         "revoked": (revoked, None, [f"{revoked.id} is revoked"]),
         "expired": (expired, None, [f"{expired.id} has expired"]),

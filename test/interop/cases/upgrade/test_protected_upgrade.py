@@ -4,7 +4,7 @@ import re
 
 import offer
 from rig import RotationWatch, check, etcd, hold_true, merged, test, wait_until
-from rig.proxy.options import login, user_line
+from rig.proxy.options import login, option_task, seen, user_line
 from rig.proxy.proxy import Proxy, is_of, routed_task, serving_task
 from rig.released import program_of, start
 from rig.tls_tasks import tls_task
@@ -138,3 +138,27 @@ def test_a_released_proxy_enforces_the_protection_of_a_task_of_today(scene, comm
                        routed_task(scene, proxy, "rest", route_option=ALLOW))
     proxy.client.expect({APP: 401, "other.test": 403})
     check(proxy.client.get(APP, login("alice", "secret")).worker == "web", "the password is refused")
+
+
+@offer.for_releases_with_options
+@test(seconds=90, needs_released=True)
+def test_a_released_proxy_keeps_answers_and_gives_no_worker_a_wrong_path(scene, commit):
+    old = start(Proxy(scene, "old", start=False), program_of(commit))
+    new = Proxy(scene, "new", join=[old])
+    web = option_task(scene, [old, new], "web", APP, f"{APP}/api", f"{APP}/old", f"{APP}/text[exact]", options=[
+        f"{APP}/old redirect=/new", "redirect_status=301", f"{APP}/text[exact] respond=200 a, b\nc"])
+    wiki = option_task(scene, [old, new], "wiki", "wiki.test", "wiki.test/a", options=["wiki.test/a strip_prefix=true"])
+    both = option_task(scene, [old, new], "both", "b.test/a", "b.test/b", options=["b.test/a strip_prefix=true"])
+    new.wait_serving(web, wiki, both)
+    old.wait_serving(web, wiki)
+    old.wait_refused(both, "needs a newer proxy")
+    old.client.expect({f"{APP}/old": "web", f"{APP}/text": "web"})
+    check(seen(old.client, "wiki.test/a/x")["target"] == seen(new.client, "b.test/a/x")["target"] == "/x", "the paths")
+    # The release writes the stored routes anew, and must keep the options that it does not know.
+    check(all(each.stop() == 0 for each in (web, old)), "a stop has failed")
+    start(old, offer.SHOAL)
+    for proxy in (old, new):
+        proxy.wait_state(f"{APP}/old", "active")
+        check(proxy.client.who(f"{APP}/old") == 301 and proxy.client.get(f"{APP}/text").body == "a, b\nc", proxy.name)
+    check(new.stop() == 0, "the stop has failed")
+    start(new, program_of(commit)).wait_serving(wiki)

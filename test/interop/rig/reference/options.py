@@ -85,11 +85,15 @@ OPTIONS = {
     # The exchanges use paths below /script, so they pass through the route that has add_slash.
     "add_slash": Option(["{service}.tls.test/script add_slash=true"],
                         lambda front: fetch(front, "/script")[0].status == 308, routes=["{service}.tls.test/script"]),
-    # No exchange uses the routes of the last two options. They show that such a route does not harm its neighbours.
+    # No exchange uses the routes of the remaining options. They show that such a route does not harm its neighbours.
     "match": Option(["{service}.tls.test/x match=exact"], lambda front: lists(front, "/x[exact]"),
                     routes=["{service}.tls.test/x"]),
     "redirect_from": Option(["{service}.tls.test redirect_from=old-{service}.tls.test"],
                             lambda front: front.secure.get("old-app.tls.test", front.headers).status == 308),
+    "redirect": Option(["{service}.tls.test/r redirect=301 /x"], lambda front: fetch(front, "/r")[0].status == 301,
+                       routes=["{service}.tls.test/r"]),
+    "respond": Option(["{service}.tls.test/f respond=418"], lambda front: fetch(front, "/f")[0].status == 418,
+                      routes=["{service}.tls.test/f"]),
 }
 
 
