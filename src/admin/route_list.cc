@@ -16,10 +16,17 @@ std::optional<std::string_view> RouteRow::option(std::string_view name) const {
   return std::nullopt;
 }
 
-void RouteRow::hide_header_values() {
+void RouteRow::hide_secrets() {
+  const bool is_protected = fault || option("auth") || option("allow");
   for (std::string& word : options) {
-    const std::size_t colon = word.starts_with("request_header=") ? word.find(':') : std::string::npos;
-    if (colon < word.size() - 1) word.replace(colon + 1, std::string::npos, " (hidden)");
+    const auto hide_after = [&word](std::string_view marks, std::string_view replacement) {
+      const std::size_t mark = word.find_first_of(marks);
+      if (mark < word.size() - 1) word.replace(mark + 1, std::string::npos, replacement);
+    };
+    if (word.starts_with("request_header=")) hide_after(":", " (hidden)");
+    // What remains is still a valid value, from which `shoal explain` reads the status and the target.
+    if (is_protected && word.starts_with("respond=") && !word.starts_with("respond=204")) hide_after(" ", "(hidden)");
+    if (is_protected && word.starts_with("redirect=")) hide_after("?#", "(hidden)");
   }
 }
 

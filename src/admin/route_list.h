@@ -32,7 +32,8 @@ struct RouteRow {
   /// Returns the option's first value, or nullopt if the route lacks the option.
   [[nodiscard]] std::optional<std::string_view> option(std::string_view name) const;
   /// Replaces the values of the option request_header, because such a header often carries a secret to the workers.
-  void hide_header_values();
+  /// On a protected route, it also replaces the body of `respond` and the query of `redirect`.
+  void hide_secrets();
 };
 
 /// RouteList is the response to GET /v1/routes.

@@ -96,7 +96,7 @@ admin::SidecarReport ReportResponder::report_routes(std::string_view question, s
     return {{}, "its version of shoal is too old for this question", false, ErrorKind::kTooOld};
   // The settings of a proxy are not known to the cluster. Without tokens, the options that tasks declare are.
   const auto hide_secrets = [this](admin::RouteRow& row) {
-    if (row.source == "settings" || hides_options_of_tasks_) row.hide_header_values();
+    if (row.source == "settings" || hides_options_of_tasks_) row.hide_secrets();
   };
   admin::SidecarReport report;
   if (routes_ == nullptr) return report;

@@ -168,7 +168,7 @@ void Routing::handle_requests(admin::ApiDispatcher& api) {
   api.handle("/v1/routes", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
     admin::RouteList all = list();
     for (admin::RouteRow& row : all.routes) {
-      if (request.is_public) row.hide_header_values();
+      if (request.is_public) row.hide_secrets();
     }
     reply.json(to_json(all));
   });

@@ -33,12 +33,27 @@ TEST_CASE("Proxies disagree about a route if its options or its maintenance diff
   CHECK(report.disputed == std::vector<std::string>{"a.test", "c.test"});
 }
 
-TEST_CASE("Only the values of request headers are hidden") {
+TEST_CASE("The values of request headers are hidden, and those of response headers are not") {
   RouteRow row = row_of("a.test", "a");
   row.options = {"request_header=X-Key:a:b", "request_header=X-Gone:", "response_header=X-A:b"};
-  row.hide_header_values();
+  row.hide_secrets();
   CHECK(row.options ==
         std::vector<std::string>{"request_header=X-Key: (hidden)", "request_header=X-Gone:", "response_header=X-A:b"});
+}
+
+TEST_CASE("An answer is hidden only if its route is protected") {
+  const std::pair<std::string, std::string> rows[] = {{"respond=200 text/plain a b", "respond=200 (hidden)"},
+                                                      {"respond=410", "respond=410"},
+                                                      {"redirect=301 /a?key=b", "redirect=301 /a?(hidden)"},
+                                                      {"redirect=301 /a/*", "redirect=301 /a/*"}};
+  for (const auto& [given, hidden] : rows) {
+    for (const std::string other : {"auth=staff", "allow=10.0.0.0/8", "plain_http=true"}) {
+      RouteRow row = row_of("a.test", "a");
+      row.options = {other, given};
+      row.hide_secrets();
+      CHECK(row.options.back() == (other == "plain_http=true" ? given : hidden));
+    }
+  }
 }
 
 TEST_CASE("The routes of several proxies become one list, and their differences are named") {
