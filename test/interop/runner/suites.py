@@ -50,7 +50,7 @@ ZERO_FAILURE = "churn etcd_walk hand_over many_services old_process reload zero_
 AGAIN = {
     # The tests of ACME are repeated because lego's flags and files differ between versions.
     "newest": [*ZERO_FAILURE, "acme_challenges", "acme_recovery", "inheritance", "option_bounds"],
-    "experimental": "first_https hand_over many_services option_bounds reference zero_drop".split(),
+    "experimental": "answers first_https hand_over many_services option_bounds reference zero_drop".split(),
     # Together these cover most of src/app, which unit tests do not reach.
     "sanitized": """attach certificates etcd_sidecar option_bounds reread rotation route_peers share_stops
         status""".split(),

@@ -5,9 +5,11 @@ import subprocess
 from rig import check, etcd, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import run
+from rig.cli.http_port import http
 from rig.proxy.client import Client
-from rig.proxy.options import login, option_task, serving, user_line
+from rig.proxy.options import login, option_task, seen, serving, user_line
 from rig.proxy.proxy import Proxy
+from rig.unit_reload import reload_unit, rewrite
 
 APP = "app.test"
 SERVER = '{"m.server": "matrix.example.com:443"}'
@@ -107,7 +109,7 @@ def test_answers_stay_text_and_change_without_a_reload(scene):
     routes = {"/text": [f"respond=418 text/x-odd; charset=utf-8 {TEXT}", "response_header=Link: <a>",
                         "response_header=+Link: <b>", "compress=true", "add_slash=true", "max_body=1M"],
               "/lines": ["respond=503 " + LINES.replace("\n", "\\n")], "/large": [f"respond=200 {large}"],
-              "/empty": ["respond=204"], "/gone": ["respond=410"], "/root": ["redirect=/*"],
+              "/empty": ["respond=204"], "/gone": ["respond=410"], "/top": ["redirect=/*"],
               "/away": ["redirect=307 https://other.test/v2/*"], "/own": ["redirect=/caf\u00e9?a=%20&b#c"]}
     proxy = Proxy(scene, https=True, more={"proxy": {"ca": "local", "domains": ["secure.test"], "routes": [
         *(line_of(APP + path, "none", own) for path, own in routes.items()), "secure.test none respond='200 ok'"]}})
@@ -124,8 +126,8 @@ def test_answers_stay_text_and_change_without_a_reload(scene):
         check((answer.status, answer.body, "Content-Type" in answer.headers) == (status, body, bool(body)), answer)
     proxy.log.wait_for(" 410 .*GET /gone/x", 10)
     check_redirects(proxy, {
-        f"{APP}/root": (308, "/"), f"{APP}/root/a%2Fb|c/?q=/1+2": (308, "/a%2Fb|c/?q=/1+2"),
-        f"{APP}/root//other.test": (308, "/other.test"), f"{APP}/root/\\other.test": (308, "/other.test"),
+        f"{APP}/top": (308, "/"), f"{APP}/top/a%2Fb|c/?q=/1+2": (308, "/a%2Fb|c/?q=/1+2"),
+        f"{APP}/top//other.test": (308, "/other.test"), f"{APP}/top/\\other.test": (308, "/other.test"),
         f"{APP}/away": (307, "https://other.test/v2"), f"{APP}/away/x?y": (307, "https://other.test/v2/x?y"),
         f"{APP}/own/x?y": (308, "/caf%C3%A9?a=%20&b#c")})
 
@@ -158,6 +160,9 @@ def test_answers_come_after_protection_and_maintenance(scene):
     check([proxy.client.get(APP + path, alice).status for path in ("/text", "/old", "/inner", "/pinned")]
           == [200, 308, 403, 308], "the answers after a login")
     check(proxy.client.get(f"{APP}/open").body == "open" and not task.requests(), f"{task.requests()}")
+    shown = [option for row in proxy.get("/v1/routes")["routes"] for option in row.get("options", [])]
+    public = http(proxy.metrics_port, "/v1/routes")[2]
+    check("respond=200 secret" in shown and "200 secret" not in public and "200 open" in public, public)
     proxy.command("maint", "--backend", "web")
     proxy.client.expect({f"{APP}/open": 503})
     run(proxy, f"explain {APP}/open", says=["gets 503", "maintenance"])
@@ -171,3 +176,24 @@ def test_doctor_reports_a_loop_of_two_services_and_a_placeholder(scene):
     task.log.wait_for("remote_host.*X-Real-IP", 10)
     doctor.wait_for(proxy, "redirects in a loop")
     doctor.wait_for(proxy, "{remote_host}")
+
+
+@test(seconds=90)
+def test_a_reload_changes_answers_and_what_a_line_in_the_settings_strips(scene):
+    proxy = Proxy(scene, more={"proxy": {"routes": [f"{APP}/api web response_header='X-A: 1'"]}})
+    task = serve(scene, [proxy], "web", {f"{APP}/api": [], f"{APP}/static": [], f"{APP}/x": ["respond=200 one"]})
+
+    def reload_with(*options, code=0, says=()):
+        rewrite(task, {"task": {"route_option": [f"{APP}{option}" for option in options]}})
+        reload_unit(task, code, says)
+
+    def paths():
+        return [seen(proxy.client, APP + path)["target"] for path in ("/api/a", "/static/a")]
+    reload_with("/x respond=200 two", "/api strip_prefix=true")
+    check(proxy.client.get(f"{APP}/x").body == "two" and paths() == ["/a", "/static/a"], paths())
+    reload_with("/x redirect=/x/y", code=1, says=["redirects in a loop"])
+    check(proxy.client.get(f"{APP}/x").body == "two", "a refused reload has changed the answer")
+    reload_with("/x redirect=/static", "/static strip_prefix=true")
+    check(proxy.client.who(f"{APP}/x") == 308 and paths() == ["/api/a", "/a"], paths())
+    reload_with("/x timeout=1m")
+    check(proxy.client.who(f"{APP}/x") == "web" and paths() == ["/api/a", "/static/a"], paths())
