@@ -20,6 +20,7 @@ admin_sources = files(
   'maintenance.cc',
   'output_lines.cc',
   'released_text.cc',
+  'reload_report.cc',
   'renewal.cc',
   'route_list.cc',
   'servers.cc',

@@ -139,8 +139,8 @@ class GossipDriver final {
   [[nodiscard]] bool left_alone() const { return left_alone_; }
   /// The last words of a program that ends.
   void close();
-  /// Reads the keyring file anew.
-  void reload_keys() { keys_.reload(runner_); }
+  /// Reads the keyring file anew. Returns why it is not in force, or an empty string.
+  std::string reload_keys() { return keys_.reload(runner_); }
   /// Returns true if `key` is the primary key, which `shoal keys` may have changed since the start.
   [[nodiscard]] bool encrypts_with(Bytes key) const { return started() && node().keyring().is_primary(key); }
   void decrypt_also_with(Bytes key) { runner_.node().decrypt_also_with(key); }

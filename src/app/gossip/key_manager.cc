@@ -49,20 +49,24 @@ std::string KeyManager::save_keyring(const wire::Keyring& ring) {
   return "the change is in memory, and could not be written: " + saved.error().message;
 }
 
-void KeyManager::reload(NodeRunner& runner) {
+std::string KeyManager::reload(NodeRunner& runner) {
   if (settings_.keyring_file.empty() || !runner.started()) {
-    return log_.info("SIGHUP: nothing to read anew; change the settings by a restart",
-                     {{"reason", "no settings file or keyring file to reload"}});
+    log_.info("SIGHUP: nothing to read anew; change the settings by a restart",
+              {{"reason", "no settings file or keyring file to reload"}});
+    return {};
   }
-  if (writer_.is_behind()) {
-    return log_.error("SIGHUP: the keys stay as they are", {{"reason", "the last change is still being written"}});
-  }
+  const auto refuse = [this](std::string reason) {
+    log_.error("SIGHUP: the keys stay as they are", {{"reason", reason}});
+    return reason;
+  };
+  if (writer_.is_behind()) return refuse("the last change is still being written");
   const auto keys = load_gossip_keys(settings_);
-  if (!keys.ok()) return log_.error("SIGHUP: the keys stay as they are", {{"reason", keys.error().message}});
+  if (!keys.ok()) return refuse(keys.error().message);
   if (!runner.node().set_keys({keys.value().begin(), keys.value().size()})) {
-    return log_.error("SIGHUP: the keys stay as they are", {{"reason", "gossip was not encrypted at the start"}});
+    return refuse("gossip was not encrypted at the start");
   }
   log_.info("SIGHUP: gossip keys read anew", {{"keys", runner.node().keyring().size()}});
+  return {};
 }
 
 bool KeyManager::begin_operation(NodeRunner& runner, serf::KeyOperation operation, Bytes key, Done done) {

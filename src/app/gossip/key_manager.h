@@ -24,8 +24,9 @@ class KeyManager {
   [[nodiscard]] Result<void> load();
   /// Moves the keys that load() has read into `options`, and clears this object's copy.
   void move_keys_to(swim::Options& options);
-  /// Replaces the running node's keys with the contents of the keyring file, and logs the outcome.
-  void reload(NodeRunner& runner);
+  /// Replaces the running node's keys with the contents of the keyring file, and logs the outcome. Returns why the
+  /// file is not in force, or an empty string.
+  std::string reload(NodeRunner& runner);
   /// Saves the node's keyring, and only then responds to the queries that requested the changes.
   void on_keyring_changed(NodeRunner& runner, const FixedVector<serf::KeyringChange>& changes);
 

@@ -153,8 +153,6 @@ void ConfigWriter::close() {
   finish_timer_.stop();
 }
 
-/// Returns true if the existing file was written by another tool and must not be overwritten yet. Its servers keep
-/// serving until shoal has discovered servers to replace them.
 bool ConfigWriter::keeps_foreign_file() {
   if (core_ == nullptr || haproxy_.mode == config::Mode::kRuntime || sync_->file_hash() == 0 || sync_->last_good())
     return false;

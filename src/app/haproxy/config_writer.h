@@ -44,6 +44,11 @@ class ConfigWriter {
   /// Returns the error that prevents generating the file from the current template, or an empty string.
   /// REQUIRES: `follow` has been called.
   [[nodiscard]] std::string_view template_fault() const;
+  /// Returns true if the existing file was written by another tool and must not be overwritten yet. Its servers keep
+  /// serving until shoal has discovered servers to replace them.
+  [[nodiscard]] bool keeps_foreign_file();
+  /// Returns null unless haproxy.mode is "reload".
+  [[nodiscard]] const haproxy::Reloader* reloader() const { return reload_ ? &reload_->reloader() : nullptr; }
   void reply_to_parent(int signal) const;
   /// Receives the result, successful or not, of locating the configuration files that an HAProxy loads. The first write
   /// waits up to one second for this call, so that `haproxy -c` can check those files together with the new one.
@@ -73,7 +78,6 @@ class ConfigWriter {
  private:
   enum class Reread : std::uint8_t { kNone, kRequested, kRendering };
 
-  [[nodiscard]] bool keeps_foreign_file();
   [[nodiscard]] bool awaits_table() const;
   void on_timer();
   /// Returns false if the write must be postponed because a file system hangs.

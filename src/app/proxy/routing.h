@@ -36,6 +36,8 @@ class Routing final : public RouteOwner {
   void start(const sidecar::Core& core, ConfigWriter& writer, RouteService::TellCore tell_core);
   void handle_requests(admin::ApiDispatcher& api);
   [[nodiscard]] RouteService& route_service() { return *route_service_; }
+  /// Returns null except in `shoal proxy`.
+  [[nodiscard]] const ProxyReloads* reloads() const { return reloads_.get(); }
   [[nodiscard]] route::Router& router() { return router_; }
 
   // The next three methods receive gossip events. Call them before passing the same event to sidecar::Core. A result of

@@ -1,7 +1,7 @@
 # Builds the library that implements `shoal sidecar`.
 app_sidecar_sources = files('cloudwatch_publisher.cc', 'config_monitor.cc',
   'etcd_routes.cc', 'etcd_rules.cc', 'etcd_source.cc', 'failure_notifier.cc',
-  'haproxy_fate.cc', 'own_tags.cc', 'saved_shares.cc', 'sidecar_app.cc',
+  'haproxy_fate.cc', 'own_tags.cc', 'reload_reporter.cc', 'saved_shares.cc', 'sidecar_app.cc',
   'sidecar_options.cc', 'sidecar_view.cc',
   'sidecar_shares.cc', 'silence_monitor.cc', 'task_tags.cc')
 app_sidecar_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_etcd_dep, app_haproxy_dep,

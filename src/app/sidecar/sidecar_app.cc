@@ -28,6 +28,7 @@
 #include "app/sidecar/haproxy_fate.h"
 #include "app/sidecar/member_words.h"
 #include "app/sidecar/own_tags.h"
+#include "app/sidecar/reload_reporter.h"
 #include "app/sidecar/saved_shares.h"
 #include "app/sidecar/sidecar_options.h"
 #include "app/sidecar/sidecar_view.h"
@@ -99,6 +100,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
                         [this](const sidecar::LeaseFact& fact) { on_lease(fact); })),
         configs_(loop_, config.haproxy, log_, rng_.fork(), core_, *this),
         config_writer_(loop_, config, log_),
+        reload_reporter_(loop_, settings, gossip_, config_writer_),
         tags_(gossip_, etcd_),
         shares_(loop_, config, log_, tags_,
                 [this](std::string_view backend, const SidecarShares::Change& change) {
@@ -161,7 +163,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       const auto rpc = rpc_->open();
       if (!rpc.ok()) return unavailable(rpc.error().message);
     }
-    loop_.at_end_of_turn([this] { settle(); });
+    loop_.at_end_of_turn([this] {
+      settle();
+      reload_reporter_.poll();
+    });
     gossip_.find_address([this] { start(); });
     loop_.run();
     reactor::ignore_signals(kSignals);
@@ -218,6 +223,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
                                               [this](std::string_view node, auto news) { tell_notice(node, news); });
     pool_file_.follow(*core_);
     view_.set_state_file(&pool_file_);
+    reload_reporter_.start(*core_, routing_.get());
     service_manager_.ready();
     timer_.at(sidecar_->next_deadline());
   }
@@ -277,10 +283,11 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         // Without a keyring file, reload_keys() logs that there is nothing to read.
         const config::Proxy& proxy = config_.proxy;
         const bool has_files = settings_.has_file() || !proxy.auth.empty() || !proxy.error_pages.empty();
-        if (!has_files || !config_.gossip.keyring_file.empty()) gossip_.reload_keys();
+        const std::string key_fault = !has_files || !config_.gossip.keyring_file.empty() ? gossip_.reload_keys() : "";
         config_writer_.reread();
         if (routing_ != nullptr) routing_->on_hangup();
         configs_.on_settings_changed();
+        reload_reporter_.on_hangup(key_fault);
       });
     }
     service_manager_.stopping();
@@ -657,6 +664,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   Instant leave_by_ = kNever;
   ConfigMonitor configs_;
   ConfigWriter config_writer_;
+  ReloadReporter reload_reporter_;
   TaskTags tags_;
   SidecarShares shares_;
   SidecarView view_;

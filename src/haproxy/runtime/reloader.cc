@@ -175,6 +175,12 @@ bool Reloader::will_reload_first(Instant now) const {
   return target.phase == Phase::kQueued || (is_prompt && target.is_outdated);
 }
 
+bool Reloader::is_busy() const {
+  return std::any_of(targets_.begin(), targets_.end(), [](const Target& target) {
+    return target.is_backing_off() ? target.is_outdated : target.phase != Phase::kIdle;
+  });
+}
+
 void Reloader::enter(Target& target, Phase phase, Instant deadline) {
   if (phase != Phase::kQueued) target.held_since = kNever;
   target.phase = phase;

@@ -102,6 +102,8 @@ class Reloader {
   [[nodiscard]] bool is_loading() const { return !targets_.empty() && targets_.front().phase == Phase::kLoading; }
   /// Returns true if, as far as we know, the first socket's HAProxy has loaded the latest file.
   [[nodiscard]] bool is_idle() const { return targets_.empty() || targets_.front().phase == Phase::kIdle; }
+  /// Returns true until each reload of the latest file has either succeeded or failed.
+  [[nodiscard]] bool is_busy() const;
   [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
   [[nodiscard]] std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
 

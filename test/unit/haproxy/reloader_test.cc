@@ -59,6 +59,23 @@ TEST_CASE("Each HAProxy is reloaded in its own way, and one that has none is rep
   CHECK(b.write() == "signal 0, ask 1");
 }
 
+TEST_CASE("The reloader is busy until the latest file has been loaded or has failed") {
+  Bench b({{false}, false, true});
+  CHECK(!b.reloader.is_busy());
+  CHECK(b.write() == "signal 0");
+  b.reloader.on_file_written(b.now);
+  CHECK(b.step() == "failed 0");
+  CHECK(b.reloader.is_busy());  // It is the earlier file that has failed.
+  CHECK(b.step() == "signal 0");
+  CHECK(b.step().empty());
+  CHECK(!b.reloader.is_busy());
+  b.reloader.reset_backoff(b.now);
+  CHECK(b.reloader.is_busy());
+  CHECK(b.step() == "signal 0");
+  b.replace(0);
+  CHECK(!b.reloader.is_busy());
+}
+
 TEST_CASE("A HAProxy with several sockets is reloaded once, by its master's") {
   Bench b({{false, true, false}, false, true});
   for (std::size_t i = 0; i < 3; ++i) b.reloader.observe(b.now, i, {50, 100}, false);

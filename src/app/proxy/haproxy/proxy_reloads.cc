@@ -231,8 +231,11 @@ bool ProxyReloads::has_all_backends() const {
 }
 
 std::string_view ProxyReloads::fault() const {
-  if (!disk_fault_.empty()) return disk_fault_;
-  return writer_.template_fault().empty() ? reload_.reloader().failure(0) : writer_.template_fault();
+  return file_fault().empty() ? reload_.reloader().failure(0) : file_fault();
+}
+
+std::string_view ProxyReloads::file_fault() const {
+  return disk_fault_.empty() ? writer_.template_fault() : std::string_view(disk_fault_);
 }
 
 void ProxyReloads::add_blockers(admin::Blockers& out) const {

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "admin/blockers.h"
 #include "app/haproxy/config_writer.h"
@@ -64,6 +65,13 @@ class ProxyReloads {
   [[nodiscard]] bool wants(std::string_view backend) const { return backends_.contains(backend); }
   /// Returns the error that keeps new backends from reaching HAProxy, or an empty string.
   [[nodiscard]] std::string_view fault() const;
+  /// Is like fault(), but leaves out a failed reload.
+  [[nodiscard]] std::string_view file_fault() const;
+  [[nodiscard]] const std::string& lines_fault() const { return lines_fault_; }
+  [[nodiscard]] const std::vector<InputFault>& input_faults() const { return read_.faults; }
+  /// Returns true until the faults and reloader() describe the settings of the latest SIGHUP.
+  [[nodiscard]] bool is_preparing_for_hangup() const { return is_reply_owed_; }
+  [[nodiscard]] const haproxy::Reloader& reloader() const { return reload_.reloader(); }
   void add_blockers(admin::Blockers& out) const;
 
  private:

@@ -113,7 +113,7 @@ bool RouteService::is_current() const {
   for (const sidecar::BackendRule& rule : core_.shares().all()) {
     if (follower_.is_behind(rule.backend.view())) return false;
   }
-  return has_caught_up_ && published_changes() == router_.changes() && !follower_.is_due(published_changes());
+  return is_published() && !follower_.is_due(published_changes());
 }
 
 void RouteService::amend(admin::BackendShares& shares) const {

@@ -49,6 +49,10 @@ class RouteService final : public sidecar::RouteJudge {
   [[nodiscard]] const route::Routes& routes() const { return *routes_; }
   /// Returns true once the initial fetch of routes from other proxies and etcd has ended, and HAProxy has the result.
   [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
+  /// Returns true if HAProxy has the latest routes.
+  [[nodiscard]] bool is_published() const { return has_caught_up_ && published_changes() == router_.changes(); }
+  /// Returns why the routes do not reach HAProxy, or an empty string.
+  [[nodiscard]] const std::string& fault() const { return publisher_.fault(); }
   /// Returns true if HAProxy has the latest routes, with the options of the versions that the rules have chosen.
   [[nodiscard]] bool is_current() const;
   [[nodiscard]] admin::RouteList list() const;
