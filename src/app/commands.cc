@@ -9,7 +9,7 @@
 #include "app/command_table.h"
 #include "app/commit.h"
 #include "app/common/process_limits.h"
-#include "app/keeper/supervised_app.h"
+#include "app/common/supervised_mark.h"
 #include "cli/command_line.h"
 #include "reactor/process/crash_report.h"
 #include "reactor/process/process_info.h"

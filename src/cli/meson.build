@@ -28,6 +28,7 @@ cli_sources = files(
   'renew/renew_order.cc',
   'renew/renew_rotation.cc',
   'renew/renew_text.cc',
+  'renew/unit_variables.cc',
   'rollout/rollout_notes.cc',
   'rollout/rollout_snapshot.cc',
   'rollout/rollout_text.cc',

@@ -17,6 +17,7 @@ app_cli_sources = files(
   'rollout_driver.cc',
   'routes_driver.cc',
   'share_driver.cc',
+  'sidecar_reload.cc',
   'steer_driver.cc',
   'token_driver.cc',
   'url_driver.cc',

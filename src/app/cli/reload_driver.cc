@@ -72,7 +72,8 @@ cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
   // If /proc is mounted with hidepid, as by systemd's ProtectProc, even the name of a task with a token is hidden.
   std::string socket = is_shoal || name.empty() ? control_socket_of(client.host, pid, sockets) : "";
   if (socket.empty() && !is_shoal) {
-    return cli::failed(kExitUnavailable, process + " is not a running shoal; --reload takes the pid of `shoal task`");
+    return cli::failed(kExitUnavailable,
+                       process + " is not a running shoal; --reload takes the pid of a task, proxy or sidecar");
   }
   if (socket.empty() && !sockets.are_all_seen()) {
     const config::Control control = configured();

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "app/cli/client/system_host.h"
@@ -17,9 +17,8 @@
 #include "app/cli/renew_targets.h"
 #include "app/command_context.h"
 #include "app/command_settings.h"
-#include "base/words.h"
+#include "app/started_shoal.h"
 #include "cli/command.h"
-#include "cli/command_line.h"
 #include "cli/flag_values.h"
 #include "config/limits.h"
 #include "reactor/fs/directory.h"
@@ -58,7 +57,9 @@ inline constexpr std::string_view kDetails =
     "  --reload PID              The task with this process id applies its changed settings, routes and\n"
     "                            unit's variables, and renews its worker. If a change needs a restart,\n"
     "                            nothing is changed. If you have set worker.on_hup = \"forward\", the\n"
-    "                            worker gets SIGHUP instead.\n\n";
+    "                            worker gets SIGHUP instead.\n"
+    "                            A proxy or sidecar gets SIGHUP. The command waits up to 80s for the\n"
+    "                            result, and exits with 1 if any change is not in force.\n\n";
 
 /// This is the default of worker.probation, for --reload, which reads no settings.
 inline constexpr Duration kProbationOfOlderTasks = 10s;
@@ -94,14 +95,8 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
 /// Returns the control socket that the task `pid` would get from its command line, its settings file and our variables.
 /// A service manager gives the task and its reload command the same variables and directory.
 inline config::Control configured_control_of(pid_t pid, const CommandContext& context) {
-  const std::string line = reactor::text_of(pid, "cmdline");
-  std::string_view rest = line;
-  take_until(rest, '\0');  // This is the program's name.
-  std::vector<std::string> words;
-  while (!rest.empty()) words.emplace_back(take_until(rest, '\0'));
-  auto parsed = cli::parse_command_line(context.commands(), words);
-  auto* const started = std::get_if<cli::Invocation>(&parsed);
-  if (started == nullptr) return {};
+  std::optional<cli::Invocation> started = invocation_of(pid, context.commands());
+  if (!started) return {};
   // Settings that came through a pipe cannot be read again.
   if (reactor::descriptor_named(started->file) || !reactor::read_file(started->file, config::kFileBytesMax).ok()) {
     started->file.clear();
@@ -127,6 +122,10 @@ inline int run(const Options& options, CommandContext& context) {
     SystemHost host;
     const config::Loaded no_settings;
     Client client(host, no_settings, context.format());
+    if (const auto shoal = started_shoal(pid, context.commands())) {
+      if (auto out = reload_sidecar(client, *shoal, context.start().environment, how.timeout))
+        return print_outcome(*out);
+    }
     return print_outcome(run_reload(client, how, pid, [&] { return configured_control_of(pid, context); }));
   }
   return context.with_client([&](Client& client) {

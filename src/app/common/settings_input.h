@@ -23,6 +23,9 @@ class SettingsInput {
   /// a pipe's writer.
   [[nodiscard]] config::Loaded load(config::Sources sources);
 
+  /// Makes even the first load() reject a pipe, whose text is meant for another process.
+  void refuse_pipes() { is_first_ = false; }
+
   /// Runs in the parent after load(), and adds an argument if the sidecar must read a copy of the settings or accept an
   /// empty file. If the returned descriptor is open, it holds that copy, and the caller must pass it to the sidecar as
   /// descriptor 3.

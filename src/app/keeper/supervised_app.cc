@@ -10,6 +10,7 @@
 #include "app/common/process.h"
 #include "app/common/render_reply.h"
 #include "app/common/service_manager.h"
+#include "app/common/supervised_mark.h"
 #include "app/haproxy/config_writer.h"
 #include "app/haproxy/haproxy_look.h"
 #include "app/haproxy/haproxy_program.h"

@@ -16,10 +16,6 @@ struct ColdStartHooks {
   std::function<bool()> is_pending{};
 };
 
-/// The first argument of the sidecar that the parent starts: the same program with the same arguments behind it, which
-/// then supervises nothing.
-inline constexpr const char* kSupervisedMark = "--supervised";
-
 /// Runs until asked to stop. Gives the exit code. `arguments`: our own, without the program's name.
 /// `settings_fd`: becomes descriptor 3 of each sidecar; -1: none.
 /// `lock` is the lock of proxy.dir, or null. It is closed early if the next proxy asks for it during a stop.

@@ -19,6 +19,7 @@ unit_cli_sources = files(
   'task_choice_test.cc',
   'task_names_test.cc',
   'task_table_test.cc',
+  'unit_variables_test.cc',
   'url_verdict_test.cc',
   'wait_verdict_test.cc',
 )

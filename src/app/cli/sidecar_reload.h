@@ -1,0 +1,29 @@
+// Runs `shoal renew --reload PID` for a proxy, a sidecar, or the parent of a supervised HAProxy. It sends SIGHUP, and
+// then reads the result from the sidecar's admin::ReloadReport.
+#pragma once
+
+#include <sys/types.h>
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "app/cli/client/client.h"
+#include "cli/renew/unit_variables.h"
+
+namespace shoal::app {
+
+/// StartedShoal describes a running shoal by its command line.
+struct StartedShoal {
+  pid_t pid = 0;
+  std::optional<config::Role> role;  // This is empty if only the settings name the role.
+  /// Loads the settings that the process would have with these variables, if it started now.
+  std::function<config::Loaded(cli::Variables)> load;
+};
+
+/// Returns nothing, and changes nothing, if the process is a task. `own` is this command's environment.
+[[nodiscard]] std::optional<cli::Outcome> reload_sidecar(Client& client, const StartedShoal& shoal, cli::Variables own,
+                                                         Duration timeout);
+
+}  // namespace shoal::app
