@@ -11,7 +11,7 @@ void visit(V& v, ReloadReport& x) {
   v("count", x.count);
   v("awaits", x.awaits);
   v("refusal", x.refusal);
-  v("waiting", x.waiting);
+  v("for_restart", x.for_restart);
   v("faults", x.faults);
   v("has_reloaded_haproxy", x.has_reloaded_haproxy);
   v("primary_key", x.primary_key);

@@ -19,8 +19,8 @@ struct ReloadReport {
   std::uint64_t count = 0;  // The process has handled this many SIGHUPs. The fields below describe the latest.
   std::string awaits{};     // This names the step in progress, and is empty once the reload has ended.
   std::string refusal{};    // This says why the settings file cannot be used.
-  std::string waiting{};    // These settings need a restart. Their keys are separated by ", ".
-  std::vector<std::string> faults{};  // Each of these names something else that is not in force, and the fix.
+  std::vector<std::string> for_restart{};  // These settings need a restart.
+  std::vector<std::string> faults{};       // Each of these names something else that is not in force, and the fix.
   bool has_reloaded_haproxy = false;
   std::string primary_key{};  // This is the fingerprint of the primary gossip key, if there is one.
   friend bool operator==(const ReloadReport&, const ReloadReport&) = default;

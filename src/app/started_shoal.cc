@@ -9,7 +9,6 @@
 #include "base/words.h"
 #include "cli/command_line.h"
 #include "reactor/fs/input_file.h"
-#include "reactor/process/posted_text.h"
 #include "reactor/process/process_info.h"
 
 namespace shoal::app {
@@ -30,7 +29,7 @@ std::optional<StartedShoal> started_shoal(pid_t pid, cli::CommandTable commands)
   const bool is_shoal = reactor::text_of(pid, "comm").starts_with("shoal");
   const std::optional<cli::Invocation> started = is_shoal ? invocation_of(pid, commands) : std::nullopt;
   if (!started || started->command->scope != cli::Scope::kRole) return std::nullopt;
-  const auto load = [pid, invocation = *started](cli::Variables variables) mutable {
+  const auto load = [pid, invocation = *started](Variables variables) mutable {
     config::Loaded loaded;
     reactor::in_directory_of(pid, [&] {
       // The descriptor would be ours, and not that of the process.

@@ -107,11 +107,18 @@ Changes take_changes(const Loaded& anew, Loaded& in_force, std::string_view sect
     return setting.key == kPreferKey ? can_prefer(anew.config, in_force.config) : can_change(setting);
   };
   const auto is_taken = [&](const Given& value) { return is_reloaded(*value.setting); };
-  const auto note = [&](const Given& value) {
-    (is_taken(value) ? out.taken : out.waiting).push_back(main_key_of(value));
-  };
   const ValuesByKey old_values = index_by_key(in_force.values);
   const ValuesByKey new_values = index_by_key(anew.values);
+  const std::optional<Role> role = in_force.config.role_as_written();
+  const auto is_given = [](const Given* value) {
+    return value != nullptr && value->origin.kind != Origin::Kind::kDefault;
+  };
+  const auto note = [&](const Given& value) {
+    (is_taken(value) ? out.taken : out.waiting).push_back(main_key_of(value));
+    if (is_taken(value) || (role && !concerns_role(main_row(*value.setting), *role))) return;
+    if (is_given(find(old_values, value)) || is_given(find(new_values, value)))
+      out.for_restart.push_back(main_key_of(value));
+  };
   for (const Given& value : anew.values) {
     const Given* const before = find(old_values, value);
     if (before == nullptr || before->words != value.words) note(value);

@@ -27,6 +27,9 @@ inline constexpr std::string_view kUnitVariables = "the unit's variables";
 struct Changes {
   std::vector<std::string> taken;
   std::vector<std::string> waiting;  // These changes need a restart.
+  // These are the waiting changes that fail a reload. They leave out the settings of other roles, because the units
+  // share a file of variables, and defaults, which may follow the host's addresses.
+  std::vector<std::string> for_restart;
   std::vector<RemovedRule> removed_rules;
 };
 

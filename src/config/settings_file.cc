@@ -14,6 +14,14 @@ std::string joined_keys(const std::vector<std::string>& keys) {
   return out;
 }
 
+std::string restart_refusal(const std::vector<std::string>& keys) {
+  return "these changed settings need a restart: " + joined_keys(keys);
+}
+
+std::string restart_fix(std::string_view role) {
+  return "restart the " + std::string(role) + ", or undo these changes and reload again";
+}
+
 void SettingsFile::use_variables(Variables first, LoadWith load) {
   in_force_.config.worker.inherited = std::move(first);
   load_with_ = std::move(load);
@@ -47,8 +55,9 @@ bool SettingsFile::take(const Loaded& anew, Log& log) {
     log.warn("SIGHUP: an access rule was removed", {{"setting", rule.key}, {"now", rule.now}, {"before", rule.before}});
   }
   log.set_level(in_force_.config.log.level);
-  waiting_ = joined_keys(changes.waiting);
-  if (!waiting_.empty()) log.warn("SIGHUP: changed settings need a restart", {{"settings", waiting_}});
+  for_restart_ = changes.for_restart;
+  if (!changes.waiting.empty())
+    log.warn("SIGHUP: changed settings need a restart", {{"settings", joined_keys(changes.waiting)}});
   if (!changes.taken.empty()) {
     log.info("SIGHUP: changed settings are in force", {{"settings", joined_keys(changes.taken)}});
   } else if (changes.waiting.empty()) {

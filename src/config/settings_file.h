@@ -4,6 +4,7 @@
 #include <functional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,10 @@ namespace shoal::config {
 
 /// Returns the keys, separated by commas.
 [[nodiscard]] std::string joined_keys(const std::vector<std::string>& keys);
+
+// A reload that fails for these reasons says so in the same words for every role.
+[[nodiscard]] std::string restart_refusal(const std::vector<std::string>& keys);
+[[nodiscard]] std::string restart_fix(std::string_view role);
 
 class SettingsFile {
  public:
@@ -35,8 +40,8 @@ class SettingsFile {
   [[nodiscard]] bool reread(Log& log);
   /// Returns why the last reread() could not use the file, or an empty string.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
-  /// Returns the keys of the changed settings that the last reread() has left for a restart, separated by commas.
-  [[nodiscard]] const std::string& waiting() const { return waiting_; }
+  /// Returns Changes::for_restart of the last reread() that could use the file.
+  [[nodiscard]] const std::vector<std::string>& for_restart() const { return for_restart_; }
 
   // A task's reload may bring new variables, and looks at the result before it applies anything.
   void use_variables(Variables first, LoadWith load);
@@ -53,7 +58,7 @@ class SettingsFile {
   std::function<Loaded()> load_;
   LoadWith load_with_;
   std::string refusal_;
-  std::string waiting_;
+  std::vector<std::string> for_restart_;
 };
 
 }  // namespace shoal::config

@@ -13,13 +13,9 @@
 #include <set>
 #include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace shoal::task {
-
-/// Returns the value of a variable, or an empty string.
-[[nodiscard]] std::string_view variable_in(std::span<const std::string> variables, std::string_view name);
 
 class UnitVariables {
  public:

@@ -11,23 +11,25 @@
 #include "base/json.h"
 #include "base/safe_text.h"
 #include "base/words.h"
+#include "cli/renew/changed_variables.h"
+#include "config/settings_file.h"
 #include "reactor/fs/file.h"
 #include "reactor/process/posted_text.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
+#include "reactor/process/subprocess.h"
 
 namespace shoal::app {
 namespace {
 
 // systemd ends a reload command after 90 s by default, and the command must explain itself before that. A reload that
 // HAProxy fails takes 20 s to show, and may have to wait for an earlier one.
-constexpr Duration kSidecarReloadMost = 80s;
+constexpr Duration kSidecarReloadDefault = 80s;
 // A proxy is ready for systemd as soon as HAProxy is up, which is a moment before its sidecar has started.
 constexpr Duration kSidecarStartMost = 10s;
 // Another version of shoal may never post a report, so the wait for its first one is shorter.
 constexpr Duration kOtherVersionStartMost = 1s;
 constexpr std::size_t kReloadReportBytesMax = std::size_t{4} << 20;
-constexpr std::string_view kRestartFix = "restart shoal, or undo the change";
 
 std::vector<std::string> environment_of(pid_t pid) {
   const std::string text = reactor::text_of(pid, "environ");
@@ -64,7 +66,7 @@ const config::Setting* setting_of_variable(std::string_view name) {
 
 class SidecarReload {
  public:
-  SidecarReload(Client& client, const StartedShoal& shoal, cli::Variables own)
+  SidecarReload(Client& client, const StartedShoal& shoal, Variables own)
       : client_(client),
         shoal_(shoal),
         name_("process " + std::to_string(shoal.pid)),
@@ -104,8 +106,10 @@ class SidecarReload {
                                                  : "it runs an older shoal; restart it with this version"));
       }
     }
-    if (!running_.empty() && std::count(own_.begin(), own_.end(), "MAINPID=" + std::to_string(shoal_.pid)) > 0)
-      compare_variables();
+    // The variables of a shell or of another unit say nothing about the process's unit.
+    const bool is_unit_reload =
+        variable_in(own_, "MAINPID") == std::to_string(shoal_.pid) && are_of_same_unit(own_, running_);
+    if (is_unit_reload && !running_.empty()) compare_variables();
     return outcome();
   }
 
@@ -143,10 +147,9 @@ class SidecarReload {
     // Until the count has grown, the report is about an earlier reload.
     if (report_->count == before) report_ = admin::ReloadReport{false, before, "the sidecar to handle SIGHUP"};
     if (!report_->refusal.empty()) add_refusal(report_->refusal);
-    for (std::string_view rest = report_->waiting; !rest.empty();) {
-      std::string_view key = take_until(rest, ',');
-      add_waiting(std::string(take_word(key)));
-    }
+    std::vector<std::string> keys = report_->for_restart;
+    if (uses_key_of(loaded_)) std::erase(keys, "gossip.key");
+    if (!keys.empty()) faults_.push_back(config::restart_refusal(keys) + "; " + config::restart_fix(to_text(role())));
     for (const std::string& fault : report_->faults) faults_.push_back(cli::without_variable_values(fault, running_));
     if (is_gone) {
       faults_.emplace_back("the result is not known: the sidecar has exited during the reload; see its log");
@@ -172,24 +175,21 @@ class SidecarReload {
     return !key.empty() && report_ && report_->primary_key == admin::key_fingerprint(key);
   }
 
-  void add_waiting(const std::string& key) {
-    if (key == "gossip.key" && uses_key_of(loaded_)) return;
-    const auto given = std::find_if(loaded_.values.begin(), loaded_.values.end(), [&key](const config::Given& one) {
-      return one.origin.kind == config::Origin::Kind::kFile && key_of(main_row(*one.setting), one.pool) == key;
-    });
-    const std::string what = "a reload cannot change this setting; " + std::string(kRestartFix);
-    faults_.push_back(given != loaded_.values.end() ? config::problem_with(*given, what).text : key + ": " + what);
+  [[nodiscard]] config::Role role() const {
+    return shoal_.role.value_or(loaded_.config.role_as_written().value_or(config::Role::kSidecar));
   }
 
   void compare_variables() {
+    std::vector<std::string> names;
     for (const std::string& variable : cli::changed_variables(running_, own_)) {
-      const std::string name(cli::variable_name(variable));
+      const std::string name(variable_name(variable));
       if (const config::Setting* const setting = setting_of_variable(name)) {
         std::vector<std::string> changed = running_;
-        std::erase_if(changed, [&name](const std::string& one) { return cli::variable_name(one) == name; });
-        changed.push_back(variable);
+        reactor::set_variables(changed, Variables(&variable, 1));
         const config::Loaded anew = shoal_.load(changed);
-        if (anew.errors.size() == loaded_.errors.size() && have_same_values(anew, loaded_)) continue;
+        // The units share a file of variables, which may hold a task's settings too.
+        const bool has_no_effect = !concerns_role(*setting, role()) || have_same_values(anew, loaded_);
+        if (has_no_effect && anew.errors.size() == loaded_.errors.size()) continue;
         const bool has_new_key = setting->key == "gossip.key" && !anew.config.gossip.key.empty();
         if (has_new_key && !report_) {
           warnings_.push_back("the variable " + name + " has changed, and it is not known whether " + name_ +
@@ -198,8 +198,11 @@ class SidecarReload {
         }
         if (has_new_key && uses_key_of(anew)) continue;
       }
-      faults_.push_back("the variable " + name + " has changed in the unit, and a reload cannot change a variable; " +
-                        std::string(kRestartFix));
+      names.push_back(name);
+    }
+    if (!names.empty()) {
+      faults_.push_back("these changed variables need a restart: " + config::joined_keys(names) + "; " +
+                        config::restart_fix(to_text(role())));
     }
     for (const std::string& name : cli::missing_variables(running_, own_)) {
       warnings_.push_back(name_ + " has the variable " + name +
@@ -233,7 +236,7 @@ class SidecarReload {
   Client& client_;
   const StartedShoal& shoal_;
   const std::string name_;
-  const cli::Variables own_;
+  const Variables own_;
   const std::vector<std::string> running_;  // This is the process's environment, or empty if /proc hides it.
   const config::Loaded loaded_;             // These are the settings that the process will find in its file.
   std::string path_;
@@ -244,12 +247,11 @@ class SidecarReload {
 
 }  // namespace
 
-std::optional<cli::Outcome> reload_sidecar(Client& client, const StartedShoal& shoal, cli::Variables own,
-                                           Duration timeout) {
+std::optional<cli::Outcome> reload_sidecar(Client& client, const StartedShoal& shoal, Variables own, Duration timeout) {
   if (shoal.role == config::Role::kTask) return std::nullopt;
   SidecarReload reload(client, shoal, own);
   if (!reload.is_sidecar()) return std::nullopt;
-  return reload.run(std::min(timeout, kSidecarReloadMost));
+  return reload.run(timeout > Duration{} ? timeout : kSidecarReloadDefault);
 }
 
 }  // namespace shoal::app

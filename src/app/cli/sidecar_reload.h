@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "app/cli/client/client.h"
-#include "cli/renew/unit_variables.h"
+#include "base/variables.h"
 
 namespace shoal::app {
 
@@ -19,11 +19,12 @@ struct StartedShoal {
   pid_t pid = 0;
   std::optional<config::Role> role;  // This is empty if only the settings name the role.
   /// Loads the settings that the process would have with these variables, if it started now.
-  std::function<config::Loaded(cli::Variables)> load;
+  std::function<config::Loaded(Variables)> load;
 };
 
-/// Returns nothing, and changes nothing, if the process is a task. `own` is this command's environment.
-[[nodiscard]] std::optional<cli::Outcome> reload_sidecar(Client& client, const StartedShoal& shoal, cli::Variables own,
+/// Returns nothing, and changes nothing, if the process is a task. `own` is this command's environment. A `timeout`
+/// of zero stands for the default.
+[[nodiscard]] std::optional<cli::Outcome> reload_sidecar(Client& client, const StartedShoal& shoal, Variables own,
                                                          Duration timeout);
 
 }  // namespace shoal::app

@@ -58,8 +58,8 @@ inline constexpr std::string_view kDetails =
     "                            unit's variables, and renews its worker. If a change needs a restart,\n"
     "                            nothing is changed. If you have set worker.on_hup = \"forward\", the\n"
     "                            worker gets SIGHUP instead.\n"
-    "                            A proxy or sidecar gets SIGHUP. The command waits up to 80s for the\n"
-    "                            result, and exits with 1 if any change is not in force.\n\n";
+    "                            A proxy or sidecar gets SIGHUP. The command waits for the result\n"
+    "                            (--timeout, by default 80s), and fails if a change is not in force.\n\n";
 
 /// This is the default of worker.probation, for --reload, which reads no settings.
 inline constexpr Duration kProbationOfOlderTasks = 10s;

@@ -35,9 +35,9 @@ void ReloadReporter::on_hangup(const std::string& key_fault) {
   next.count = report_.count + 1;
   next.awaits = "the sidecar to start";
   next.refusal = settings_.refusal();
-  if (next.refusal.empty()) next.waiting = settings_.waiting();
-  // A keyring file that cannot be used makes the settings invalid too, and is then named by the refusal.
-  if (!key_fault.empty() && next.refusal.find("gossip.keyring_file") == std::string::npos) {
+  if (next.refusal.empty()) next.for_restart = settings_.for_restart();
+  // A keyring file that cannot be used often makes the settings invalid too, and one message is enough then.
+  if (!key_fault.empty() && next.refusal.empty()) {
     next.faults.push_back("gossip.keyring_file " + config_.gossip.keyring_file + " is not in force: " + key_fault);
   }
   if (gossip_.started() && !gossip_.node().keyring().empty())

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "app/common/trust_settings.h"
+#include "base/variables.h"
 #include "config/changes.h"
 #include "config/limits.h"
 #include "config/text.h"
@@ -105,8 +106,7 @@ void TaskReload::load() {
   result_ = {};
   config::SettingsFile::Variables variables = worker.inherited;
   // A command from another unit or from a shell must not give the worker its variables.
-  const auto invocation = [](const auto& all) { return task::variable_in(all, "INVOCATION_ID"); };
-  if (request.variables && invocation(*request.variables) == invocation(variables)) {
+  if (request.variables && are_of_same_unit(*request.variables, variables)) {
     auto merged = variables_.merge(variables, *request.variables, worker.env_reload == config::EnvReload::kReplace);
     variables = std::move(merged.variables);
     if (!merged.kept.empty()) {
@@ -142,8 +142,7 @@ TaskReload::Result TaskReload::objection() const {
             "set task.backend = " + config::in_quotes(backend) + " and reload again, or restart the task"};
   }
   if (const std::vector<std::string> keys = keys_for_restart(); !keys.empty()) {
-    return {"these changed settings need a restart: " + config::joined_keys(keys),
-            "restart the task, or undo these changes and reload again"};
+    return {config::restart_refusal(keys), config::restart_fix("task")};
   }
   if (requests_.front().renews || parts_.config.task.attach) return {};
   std::vector<std::string> keys =
@@ -155,20 +154,13 @@ TaskReload::Result TaskReload::objection() const {
   });
   if (keys.empty()) return {};
   return {"worker.on_hup = \"forward\" keeps the worker, which cannot take these changes: " + config::joined_keys(keys),
-          "restart the task, or undo these changes and reload again"};
+          config::restart_fix("task")};
 }
 
 std::vector<std::string> TaskReload::keys_for_restart() const {
   const config::Loaded& in_force = task_.file.in_force();
-  std::vector<std::string> keys = changes_between(in_force, wanted_).waiting;
-  std::erase_if(keys, [&](const std::string& key) {
-    const config::Setting* const setting = config::find_setting(key);
-    // The units share a file of variables, which may hold the proxy's settings too.
-    if (setting == nullptr || !concerns_role(*setting, config::Role::kTask)) return true;
-    if (key == "gossip.key") return task_.gossip.encrypts_with(wanted_.config.gossip.key);
-    // A default may depend on the host's addresses, and the operator has changed nothing then.
-    return !in_force.is_given(key) && !wanted_.is_given(key);
-  });
+  std::vector<std::string> keys = changes_between(in_force, wanted_).for_restart;
+  if (task_.gossip.encrypts_with(wanted_.config.gossip.key)) std::erase(keys, "gossip.key");
   if (keys.empty() && wanted_.config.trust.token != in_force.config.trust.token) keys.emplace_back("trust.token_file");
   return keys;
 }

@@ -5,7 +5,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <tuple>
 #include <utility>
 
 #include "reactor/process/process_info.h"
@@ -41,13 +40,6 @@ std::string posted_text_path(pid_t pid, std::string_view name) {
     ++matches;
   });
   return matches == 1 ? found : std::string();
-}
-
-void in_directory_of(pid_t pid, const std::function<void()>& f) {
-  const OwnedFd ours(::open(".", O_PATH | O_CLOEXEC));
-  const bool has_moved = ours.open() && ::chdir(("/proc/" + std::to_string(pid) + "/cwd").c_str()) == 0;
-  f();
-  if (has_moved) std::ignore = ::fchdir(ours.get());
 }
 
 }  // namespace shoal::reactor

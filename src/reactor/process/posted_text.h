@@ -5,7 +5,6 @@
 
 #include <sys/types.h>
 
-#include <functional>
 #include <string>
 #include <string_view>
 
@@ -27,8 +26,5 @@ class PostedText {
 
 /// Returns the path of the text that `pid` has posted under `name`, or an empty string if none can be seen.
 [[nodiscard]] std::string posted_text_path(pid_t pid, std::string_view name);
-
-/// Calls `f` in the working directory of `pid`, or in ours if /proc hides that directory.
-void in_directory_of(pid_t pid, const std::function<void()>& f);
 
 }  // namespace shoal::reactor

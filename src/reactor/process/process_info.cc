@@ -15,6 +15,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <string>
+#include <tuple>
 
 #include "reactor/fd.h"
 #include "reactor/fields.h"
@@ -216,6 +217,13 @@ const char* own_program() {
   if (::access(kOwnProgram, X_OK) == 0) return kOwnProgram;
   const auto* name = reinterpret_cast<const char*>(::getauxval(AT_EXECFN));  // NOLINT: the kernel gives a number.
   return name == nullptr ? kOwnProgram : name;
+}
+
+void in_directory_of(pid_t pid, const std::function<void()>& f) {
+  const OwnedFd ours(::open(".", O_PATH | O_CLOEXEC));
+  const bool has_moved = ours.open() && ::chdir(("/proc/" + std::to_string(pid) + "/cwd").c_str()) == 0;
+  f();
+  if (has_moved) std::ignore = ::fchdir(ours.get());
 }
 
 void set_process_name(const char* name) { ::prctl(PR_SET_NAME, name); }

@@ -44,6 +44,8 @@ void set_separate_group(pid_t group);
 [[nodiscard]] bool was_given_variable(pid_t pid, std::string_view variable);
 /// It has no handler for the signal, or blocks it. False when /proc does not say.
 [[nodiscard]] bool would_miss_signal(pid_t pid, int signal);
+/// Calls `f` in the working directory of `pid`, or in ours if /proc hides that directory.
+void in_directory_of(pid_t pid, const std::function<void()>& f);
 
 /// Returns the processor time of the process, and of the children that it has waited for.
 [[nodiscard]] Duration processor_time_of(pid_t pid);

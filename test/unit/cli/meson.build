@@ -2,6 +2,7 @@
 # table; app/command_table_test.cc tests the real table.
 unit_cli_sources = files(
   'change_judge_test.cc',
+  'changed_variables_test.cc',
   'command_test.cc',
   'consent_text_test.cc',
   'control_answer_test.cc',
@@ -19,7 +20,6 @@ unit_cli_sources = files(
   'task_choice_test.cc',
   'task_names_test.cc',
   'task_table_test.cc',
-  'unit_variables_test.cc',
   'url_verdict_test.cc',
   'wait_verdict_test.cc',
 )

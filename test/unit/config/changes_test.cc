@@ -30,6 +30,20 @@ using Keys = std::vector<std::string>;
 
 }  // namespace
 
+TEST_CASE("A changed default does not fail a reload, but a setting that was given or removed does") {
+  Loaded in_force = read("gossip.label = \"a\"\n");
+  Loaded anew = read("haproxy.server_prefix = \"x\"\ngossip.bind = \"[::]:7946\"\n");
+  const auto is_bind = [](const Given& value) { return value.setting->key == "gossip.bind"; };
+  const auto bind = std::find_if(anew.values.begin(), anew.values.end(), is_bind);
+  REQUIRE(bind != anew.values.end());
+  bind->origin.kind = Origin::Kind::kDefault;  // This is the default on a host without IPv4.
+  const Changes changes = take_changes(anew, in_force);
+  CHECK(std::count(changes.waiting.begin(), changes.waiting.end(), "gossip.bind") == 1);
+  Keys keys = changes.for_restart;
+  std::sort(keys.begin(), keys.end());
+  CHECK(keys == Keys{"gossip.label", "haproxy.server_prefix"});
+}
+
 TEST_CASE("what can change is taken over, what cannot is named each time") {
   Loaded in_force = read("[haproxy]\nremoval_floor = \"50%\"\ngrace = \"30s\"\n");
   const Loaded anew = read(

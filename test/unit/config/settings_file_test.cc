@@ -42,7 +42,7 @@ TEST_CASE_FIXTURE(Running, "a setting that needs a restart is named and not appl
   CHECK_FALSE(file.reread(captured.log));
   CHECK(captured.take() == "warn: SIGHUP: changed settings need a restart settings=gossip.label\n");
   CHECK(file.config().gossip.label.empty());
-  CHECK(file.waiting() == "gossip.label");
+  CHECK(file.for_restart() == std::vector<std::string>{"gossip.label"});
 }
 
 }  // namespace

@@ -62,7 +62,7 @@ def test_a_proxys_unit_reload_applies_everything_or_fails(scene):
 
     address = f"127.0.0.1:{free_port()}"
     edit(proxy, {**answering("second", http=address), "http": None})
-    reload(proxy, f'proxy.http = "{address}"', "http.bind", "restart")
+    reload(proxy, "these changed settings need a restart", "proxy.http", "http.bind", "restart the proxy")
     check("second" in answer_of(proxy.http_port), "the other change is not in force")
 
     users, pages = pathlib.Path(scene.path("users")), pathlib.Path(scene.path("pages"))
@@ -127,6 +127,8 @@ def test_a_unit_reload_fails_for_variables_that_are_not_in_force(scene):
     text = reload(sidecar, *changed, "restart", env=changed)
     check("secret" not in text and NEW_KEY not in text, f"a value is printed: {text}")
     reload(sidecar, env={**changed, "MAINPID": "1"})
+    reload(sidecar, env={**changed, "INVOCATION_ID": "of-another-unit"})
+    reload(sidecar, env={"SHOAL_WORKER_PROBATION": "3s"})
     reload(sidecar, "warning", "DNS_TOKEN", env={"DNS_TOKEN": None}, code=0)
     sidecar.command("keys", "install", NEW_KEY)
     reload(sidecar, "SHOAL_GOSSIP_KEY", env={"SHOAL_GOSSIP_KEY": NEW_KEY})

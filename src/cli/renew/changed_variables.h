@@ -2,17 +2,13 @@
 // the unit's EnvironmentFile anew for each command, so a difference is a change that the running process lacks.
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/variables.h"
+
 namespace shoal::cli {
-
-/// Every environment here is a list of NAME=VALUE.
-using Variables = std::span<const std::string>;
-
-[[nodiscard]] std::string_view variable_name(std::string_view variable);
 
 /// Returns the entries of `unit` that `running` lacks or has with another value. Variables that systemd or a shell sets
 /// by itself do not count.

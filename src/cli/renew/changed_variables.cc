@@ -1,30 +1,19 @@
-#include "cli/renew/unit_variables.h"
+#include "cli/renew/changed_variables.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
-
-#include "base/words.h"
 
 namespace shoal::cli {
 namespace {
 
-// systemd sets the first group differently for each process of a unit. The second group changes with its version or the
-// host's locale, and the last comes from a shell. A name may begin or end with a `*`, which stands for any text.
-constexpr std::string_view kNotFromUnit =
-    "MAINPID* MANAGERPID* SYSTEMD_EXEC_PID INVOCATION_ID JOURNAL_STREAM NOTIFY_SOCKET FDSTORE WATCHDOG_* LISTEN_PID* "
-    "LISTEN_FD* MONITOR_* TRIGGER_* CREDENTIALS_DIRECTORY *_PRESSURE_WATCH *_PRESSURE_WRITE TERM COLORTERM NO_COLOR "
-    "USER LOGNAME HOME SHELL LANG LANGUAGE LC_* "
-    "PWD OLDPWD SHLVL _";
-
+/// systemd derives the user's and the locale's variables from its own version and from the host, and either may have
+/// changed since the unit's start.
 bool may_be_from_unit(std::string_view name) {
-  for (std::string_view rest = kNotFromUnit; !rest.empty();) {
-    const std::string_view pattern = take_word(rest);
-    if (name == pattern || (pattern.starts_with('*') && name.ends_with(pattern.substr(1))) ||
-        (pattern.ends_with('*') && name.starts_with(pattern.substr(0, pattern.size() - 1)))) {
-      return false;
-    }
-  }
-  return true;
+  constexpr std::array<std::string_view, 9> kOfHost = {"USER",     "LOGNAME", "HOME",      "SHELL",   "LANG",
+                                                       "LANGUAGE", "TERM",    "COLORTERM", "NO_COLOR"};
+  return !is_variable_of_one_process(name) && !name.starts_with("LC_") &&
+         std::find(kOfHost.begin(), kOfHost.end(), name) == kOfHost.end();
 }
 
 /// Returns where `word` next stands in `text` without being part of a longer name or number.
@@ -40,8 +29,6 @@ std::size_t find_whole(std::string_view text, std::string_view word, std::size_t
 }
 
 }  // namespace
-
-std::string_view variable_name(std::string_view variable) { return variable.substr(0, variable.find('=')); }
 
 std::vector<std::string> changed_variables(Variables running, Variables unit) {
   std::vector<std::string> out;

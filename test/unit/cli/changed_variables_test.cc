@@ -1,16 +1,17 @@
-#include "cli/renew/unit_variables.h"
+#include "cli/renew/changed_variables.h"
 
 #include <doctest/doctest.h>
 
-namespace shoal::cli::unit_variables_test {
+namespace shoal::cli::changed_variables_test {
 namespace {
 
 using Texts = std::vector<std::string>;
 
 TEST_CASE("Only the variables that a unit can have changed are compared") {
   const Texts running = {"SAME=1", "TOKEN=old", "WRAPPED=1", "WATCHDOG_USEC=1", "SYSTEMD_EXEC_PID=7", "LANG=C", "_=/x"};
-  const Texts unit = {"SAME=1", "TOKEN=new", "EMPTY=", "MAINPID=7", "SYSTEMD_EXEC_PID=8", "MEMORY_PRESSURE_WATCH=/x"};
-  CHECK(changed_variables(running, unit) == Texts{"TOKEN=new", "EMPTY="});
+  const Texts unit = {
+      "SAME=1", "TOKEN=new", "EMPTY=", "TRIGGER_KEY=1", "MAINPID=7", "SYSTEMD_EXEC_PID=8", "MEMORY_PRESSURE_WATCH=/x"};
+  CHECK(changed_variables(running, unit) == Texts{"TOKEN=new", "EMPTY=", "TRIGGER_KEY=1"});
   CHECK(missing_variables(running, unit) == Texts{"WRAPPED"});
 }
 
@@ -24,4 +25,4 @@ TEST_CASE("A message loses the values of the variables that it names") {
 }
 
 }  // namespace
-}  // namespace shoal::cli::unit_variables_test
+}  // namespace shoal::cli::changed_variables_test
