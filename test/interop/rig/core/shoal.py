@@ -96,7 +96,7 @@ class Shoal:
 
     def _is_up(self):
         if not self.control_socket:
-            return self.log.find("(task|sidecar) started", self._log_start)
+            return self.log.find("(task|sidecar) started|starting the service", self._log_start)
         with socket.socket(socket.AF_UNIX) as s:
             s.settimeout(1)
             return s.connect_ex(self.control_socket) == 0
