@@ -10,9 +10,9 @@ PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 INVOCATION = {"INVOCATION_ID": "0123456789abcdef"}
 
 
-def rewrite(task, more):
-    """Writes the task's first settings, with `more` merged in, to its file."""
-    pathlib.Path(task.config).write_text(toml_text(merged(task.settings, more)), encoding="utf-8")
+def rewrite(shoal, more=None):
+    """Writes shoal's first settings, with `more` merged in, to its file."""
+    pathlib.Path(shoal.config).write_text(toml_text(merged(shoal.settings, more)), encoding="utf-8")
 
 
 def begin_reload(task, **variables):

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "base/variables.h"
+
 namespace shoal::task::unit_variables_test {
 
 using Variables = std::vector<std::string>;

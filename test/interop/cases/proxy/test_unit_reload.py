@@ -8,11 +8,11 @@ import signal
 import socket
 import subprocess
 
-from rig import (KEY_TEXT, ROOT, SHOAL, HAProxy, check, free_port, http_get, merged, released, runtime, test, toml_text,
-                 wait_until)
+from rig import KEY_TEXT, ROOT, SHOAL, HAProxy, check, free_port, http_get, released, runtime, test, wait_until
 from rig.haproxy.supervised import Supervised
 from rig.haproxy.written_file import Reloading, Written
 from rig.proxy.proxy import Proxy
+from rig.unit_reload import PATH, rewrite
 
 NEW_KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
 USER = "alice:$5$salt$Gcm6FsVtF/Qa77ZKD.iwsJlCVPY0XSMgLJL0Hnww/c1\n"
@@ -22,7 +22,7 @@ def reload(shoal, *says, code=None, env=None, words=()):
     """Runs the unit's command as systemd would. It must print all of `says`, and by default fail if there are any."""
     unit = pathlib.Path(ROOT, f"packaging/systemd/shoal-{shoal.settings['role']}.service").read_text(encoding="utf-8")
     line = re.search(r"(?m)^ExecReload=/usr/bin/shoal (.*)", unit)[1].replace("$MAINPID", str(shoal.pid))
-    variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "MAINPID": str(shoal.pid), "SYSTEMD_EXEC_PID": "1",
+    variables = {"PATH": PATH, "MAINPID": str(shoal.pid), "SYSTEMD_EXEC_PID": "1",
                  **(shoal.env or {}), **(env or {})}
     done = subprocess.run([SHOAL, *line.split(), *words], capture_output=True, text=True, timeout=100, check=False,
                           env={name: value for name, value in variables.items() if value is not None})
@@ -30,11 +30,6 @@ def reload(shoal, *says, code=None, env=None, words=()):
     check(done.returncode == (int(bool(says)) if code is None else code) and all(word in text for word in says),
           f"the reload has ended with {done.returncode}, and should say {says}:\n{text}")
     return text
-
-
-def edit(shoal, more=None):
-    """Writes the settings of the start, changed by `more`, and sends no signal."""
-    pathlib.Path(shoal.config).write_text(toml_text(merged(shoal.settings, more)), encoding="utf-8")
 
 
 def answering(text, **more):
@@ -49,25 +44,25 @@ def answer_of(port):
 @test()
 def test_a_proxys_unit_reload_applies_everything_or_fails(scene):
     proxy = Proxy(scene, more={"control": {"socket": "off"}})
-    edit(proxy, answering("first"))
+    rewrite(proxy, answering("first"))
     check("HAProxy has reloaded" in reload(proxy), "the reload of HAProxy is not reported")
     check("first" in answer_of(proxy.http_port), "the command has returned before the lines were in force")
 
     pathlib.Path(proxy.config).write_text("[proxy\n", encoding="utf-8")
     reload(proxy, f"{proxy.config}:1", "stay as they are")
-    edit(proxy, {"proxy": {"lines": {"frontend": "no-such-keyword"}}})
+    rewrite(proxy, {"proxy": {"lines": {"frontend": "no-such-keyword"}}})
     reload(proxy, "proxy.lines", "no-such-keyword")
     reload(proxy, "proxy.lines", "no-such-keyword")
     check("first" in answer_of(proxy.http_port), "the last good lines are gone")
 
     address = f"127.0.0.1:{free_port()}"
-    edit(proxy, {**answering("second", http=address), "http": None})
+    rewrite(proxy, {**answering("second", http=address), "http": None})
     reload(proxy, "these changed settings need a restart", "proxy.http", "http.bind", "restart the proxy")
     check("second" in answer_of(proxy.http_port), "the other change is not in force")
 
     users, pages = pathlib.Path(scene.path("users")), pathlib.Path(scene.path("pages"))
-    edit(proxy, {"proxy": {"auth": {"staff": f"basic {users}"}, "error_pages": str(pages),
-                           "routes": ["new.example.com web auth=staff"]}})
+    rewrite(proxy, {"proxy": {"auth": {"staff": f"basic {users}"}, "error_pages": str(pages),
+                              "routes": ["new.example.com web auth=staff"]}})
     reload(proxy, "proxy.auth", str(users), "proxy.error_pages", str(pages))
     users.write_text(USER, encoding="ascii")
     pages.mkdir()
@@ -86,7 +81,7 @@ def test_a_unit_reload_fails_if_haproxy_cannot_load_its_configuration(scene):
     proxy, parent = Proxy(scene), Supervised(scene)
     with socket.create_server(("127.0.0.1", 0)) as taken:
         section = f"frontend more\n    bind 127.0.0.1:{taken.getsockname()[1]}\n"
-        edit(proxy, {"proxy": {"lines": {"sections": section}}})
+        rewrite(proxy, {"proxy": {"lines": {"sections": section}}})
         with open(parent.haproxy.config, "a", encoding="utf-8") as f:
             f.write(section)
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -94,7 +89,7 @@ def test_a_unit_reload_fails_if_haproxy_cannot_load_its_configuration(scene):
     before = parent.answering()
     reload(parent.shoal)
     check(parent.answering() != before, "the command has returned before HAProxy's reload")
-    edit(proxy)
+    rewrite(proxy)
     reload(proxy)
     reload(Supervised(scene, words=["-db"], haproxy=HAProxy(scene, "single"), name="alone").shoal, "write -W")
 
@@ -137,9 +132,9 @@ def test_a_unit_reload_fails_for_variables_that_are_not_in_force(scene):
 
     proxy = Proxy(scene, more={"gossip": {"key": KEY_TEXT}}, start=False)
     proxy.env = {"PASSWORD": "the-secret"}
-    edit(proxy.start(), {"proxy": {"lines": {"frontend": '"${PASSWORD}" on'}}})
+    rewrite(proxy.start(), {"proxy": {"lines": {"frontend": '"${PASSWORD}" on'}}})
     check("secret" not in reload(proxy, "proxy.lines", "$PASSWORD"), "HAProxy's alert shows the value")
-    edit(proxy, {"gossip": {"key": NEW_KEY}})
+    rewrite(proxy, {"gossip": {"key": NEW_KEY}})
     check(NEW_KEY not in reload(proxy, "gossip.key"), "the key is printed")
     for step in "install", "use":
         proxy.command("keys", step, NEW_KEY)
@@ -150,9 +145,9 @@ def test_a_unit_reload_fails_for_variables_that_are_not_in_force(scene):
 def test_a_unit_reload_signals_an_older_release_and_says_what_is_unknown(scene):
     for shoal in Proxy(scene, start=False), scene.member("sidecar", start=False):
         released.start(shoal, released.program_of("d92c2c1a"))
-        edit(shoal, {"log": {"level": "info"}})
+        rewrite(shoal, {"log": {"level": "info"}})
         reload(shoal, "warning", "older shoal", code=0)
         wait_until(lambda shoal=shoal: shoal.log.count("changed settings are in force"), 10, "the SIGHUP")
         reload(shoal, "ADDED", env={"ADDED": "1"})
-        edit(shoal, {"log": {"level": "loud"}})
+        rewrite(shoal, {"log": {"level": "loud"}})
         reload(shoal, 'log.level = "loud"')
