@@ -142,6 +142,7 @@ complete -c shoal -n __fish_use_subcommand -a config -d 'check and show the sett
 complete -c shoal -n '__fish_seen_subcommand_from config' -a check
 complete -c shoal -n '__fish_seen_subcommand_from config' -a print
 complete -c shoal -n '__fish_seen_subcommand_from config' -a reference
+complete -c shoal -n '__fish_seen_subcommand_from config' -a check-env
 complete -c shoal -n __fish_use_subcommand -a install -d 'copy this program into a folder'
 complete -c shoal -n __fish_use_subcommand -a help -d 'show the flags of a command'
 complete -c shoal -n __fish_use_subcommand -a version -d 'show the version'

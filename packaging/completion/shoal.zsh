@@ -348,7 +348,7 @@ _shoal() {
     wait) _arguments --backend --tag --serving --gone --timeout --join --help ;;
     share) _arguments --clear --move-clients --timeout --join --help ;;
     rollout) _arguments --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;
-    config) _arguments --help '1:what:(check print reference)' ;;
+    config) _arguments --help '1:what:(check print reference check-env)' ;;
     install) _arguments --help ;;
     version) _arguments --help ;;
   esac

@@ -68,6 +68,7 @@ constexpr std::array kCommands = {
     &config_command::kCheck,
     &config_command::kPrint,
     &config_command::kReference,
+    &config_command::kCheckEnvironment,
     &install_command::kCommand,
     &help_command::kCommand,
     &help_command::kList,

@@ -60,4 +60,13 @@ std::vector<admin::Finding> shared_secret_findings(std::string_view bytes) {
   return out;
 }
 
+std::vector<admin::Finding> ignored_line_findings(const std::string& path, std::string_view bytes) {
+  std::vector<admin::Finding> out;
+  for (const config::EnvironmentFile::Slip& slip : config::parse_environment_file(bytes).slips) {
+    out.push_back({path + ":" + std::to_string(slip.line), std::string(slip.text),
+                   "the unit's next start would lack a variable", "correct the file"});
+  }
+  return out;
+}
+
 }  // namespace shoal::doctor

@@ -11,6 +11,9 @@ namespace shoal::doctor {
 
 inline constexpr std::string_view kSharedEnvironmentFile = "/etc/shoal/shoal.env";
 
+/// Reports the lines of a unit's file of variables that systemd would ignore or misread.
+[[nodiscard]] std::vector<admin::Finding> ignored_line_findings(const std::string& path, std::string_view bytes);
+
 /// `bytes` is the content of kSharedEnvironmentFile. The findings name variables, and never show a value.
 [[nodiscard]] std::vector<admin::Finding> shared_secret_findings(std::string_view bytes);
 

@@ -43,7 +43,7 @@ std::optional<admin::Finding> judge_unit(const Unit& unit, std::int64_t now_us) 
     out.fix += ", then start the unit again, or dismiss it with `systemctl reset-failed`";
   } else if (unit.sub_state.starts_with("auto-restart")) {
     out.seen = "the unit is down and waits for its restart: " + last_end_of(unit) + restarts;
-  } else if (unit.state == "activating" && unit.restarts > 0) {
+  } else if ((unit.state == "activating" || (unit.state == "inactive" && unit.has_job)) && unit.restarts > 0) {
     out.seen = "the unit has ended, and is starting again" + restarts;
   } else if (unit.state != "inactive" && unit.restarts >= kRestartsOfLoop && age < kSettledSeconds) {
     out.seen = "the unit keeps ending, and was last restarted " + std::to_string(age) + " s ago" + restarts;
@@ -62,6 +62,7 @@ std::vector<std::string> units_command() {
   return {"systemctl",
           "show",
           "--no-pager",
+          "--property=Job",
           "--property=Id,ActiveState,SubState,Result,MainPID,NRestarts,ExecMainStatus,ExecMainStartTimestampMonotonic",
           "shoal-proxy.service",
           "shoal-sidecar.service",
@@ -78,6 +79,7 @@ std::vector<Unit> parse_units(std::string_view output) {
     if (key == "Id") unit.name = value.substr(0, value.rfind(".service"));
     if (key == "ActiveState") unit.state = value;
     if (key == "SubState") unit.sub_state = value;
+    if (key == "Job") unit.has_job = property_number(value) > 0;
     if (key == "Result") unit.result = value;
     if (key == "MainPID") unit.main_pid = property_number(value);
     if (key == "NRestarts") unit.restarts = property_number(value);

@@ -21,6 +21,7 @@ struct Unit {
   std::int64_t restarts = 0;    // This counts the automatic restarts since an operator or the boot started the unit.
   std::int64_t status = 0;      // This is the exit code of the last main process, or the signal that has ended it.
   std::int64_t started_us = 0;  // The main process has started at this time of the monotonic clock.
+  bool has_job = false;  // A unit that restarts is inactive while its job waits for the units that come before it.
 };
 
 /// Returns the command whose output parse_units reads.

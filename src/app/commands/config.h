@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string_view>
+#include <utility>
 
 #include "app/cli/output.h"
 #include "app/command_context.h"
@@ -16,10 +17,12 @@ namespace shoal::app::config_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal config check [sidecar|task|proxy] [-c FILE] [-o json] [flags]\n"
+    "       shoal config check-env -c FILE\n"
     "       shoal config print [sidecar|task|proxy] [-c FILE] [-o json] [flags]\n"
     "       shoal config reference [-o json]\n\n"
     "check      Reports everything that is wrong with the settings, and starts nothing. Exits 0 or 78.\n"
     "           For /etc/shoal/NAME.toml it also reads shoal.env and NAME.env, as the unit does.\n"
+    "check-env  Checks only those two files, and exits with 78 if systemd would ignore a line.\n"
     "print      Shows each value and where it came from, in the form of a settings file.\n"
     "reference  Describes every setting, in Markdown.\n\n"
     "Examples:\n"
@@ -45,6 +48,13 @@ inline int check(CommandContext& context) {
   return print("settings are good\n");
 }
 
+inline int check_environment(CommandContext& context) {
+  config::Loaded loaded;
+  UnitEnvironment(context.invocation().file).amend(loaded);
+  loaded.errors = std::exchange(loaded.warnings, {});
+  return loaded.errors.empty() ? 0 : fail_with(loaded);
+}
+
 inline int print_values(CommandContext& context) {
   const config::Loaded loaded = context.load_settings();
   print_warnings(loaded);
@@ -66,6 +76,12 @@ inline constexpr cli::Command kCheck{
     .help = kHelp,
     .completion = {.summary = "check and show the settings"},
     .run = check,
+};
+
+inline constexpr cli::Command kCheckEnvironment{
+    .name = "config check-env",
+    .scope = cli::Scope::kSettings,
+    .run = check_environment,
 };
 
 inline constexpr cli::Command kPrint{

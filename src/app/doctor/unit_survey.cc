@@ -3,7 +3,10 @@
 #include <chrono>
 #include <utility>
 
+#include "config/limits.h"
+#include "doctor/shared_secrets.h"
 #include "reactor/fs/directory.h"
+#include "reactor/fs/file.h"
 #include "reactor/loop.h"
 #include "reactor/process/process_info.h"
 #include "reactor/process/subprocess.h"
@@ -27,6 +30,20 @@ UnitSurvey::UnitSurvey() {
   units_ = doctor::parse_units(result.output);
   const Duration now = reactor::Loop().now() - Instant{};  // The loop and systemd both use CLOCK_MONOTONIC.
   findings_ = doctor::unit_findings(units_, std::chrono::duration_cast<std::chrono::microseconds>(now).count());
+  check_variables("shoal");
+  for (const doctor::Unit& unit : units_) {
+    // The files of shoal-task@web and shoal-proxy are web.env and proxy.env.
+    const std::size_t at = unit.name.find('@');
+    check_variables(unit.name.substr((at != std::string::npos ? at : unit.name.find('-')) + 1));
+  }
+}
+
+void UnitSurvey::check_variables(const std::string& name) {
+  const std::string path = "/etc/shoal/" + name + ".env";
+  const Result<std::string> bytes = reactor::read_file(path, config::kFileBytesMax);
+  if (!bytes.ok()) return;  // The file is optional, and only root can read it.
+  for (admin::Finding& finding : doctor::ignored_line_findings(path, bytes.value()))
+    findings_.push_back(std::move(finding));
 }
 
 void UnitSurvey::on_node(const std::string& node, pid_t pid) {

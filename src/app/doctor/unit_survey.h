@@ -16,7 +16,7 @@ class UnitSurvey {
  public:
   UnitSurvey();
 
-  /// Returns the findings about units that have failed or keep restarting.
+  /// Returns the findings about units that have failed or keep restarting, and about their files of variables.
   [[nodiscard]] const std::vector<admin::Finding>& findings() const { return findings_; }
   /// Records that the process `pid` is the member `node`.
   void on_node(const std::string& node, pid_t pid);
@@ -24,6 +24,8 @@ class UnitSurvey {
   void name_units(std::vector<admin::Finding>& findings) const { doctor::name_units(unit_of_node_, findings); }
 
  private:
+  void check_variables(const std::string& name);
+
   std::vector<doctor::Unit> units_;
   std::vector<admin::Finding> findings_;
   std::map<std::string, std::string> unit_of_node_;

@@ -33,7 +33,8 @@ TEST_CASE("A unit is reported in every phase of a crash loop, and no longer once
   CHECK(contains(verdict("ActiveState=active\nNRestarts=2\n"), "warning"));
   CHECK(verdict("ActiveState=active\nNRestarts=2\n", 100).empty());
   CHECK(verdict("ActiveState=activating\nNRestarts=0\n").empty());
-  CHECK(verdict("ActiveState=inactive\nNRestarts=5\n").empty());
+  CHECK(verdict("ActiveState=inactive\nNRestarts=5\nJob=\n").empty());
+  CHECK(contains(verdict("ActiveState=inactive\nNRestarts=5\nJob=812\n"), "starting again"));
 }
 
 TEST_CASE("A finding names the unit that it is about, or else the unit that it comes from") {

@@ -220,6 +220,10 @@ def release_ten_versions(site):
     check(not faults, f"a version that does not start has failed requests: {faults[:5]}")
     yield "a version that does not start"
 
+    machine.write("/etc/shoal/web.env", "SECRET_KEY=another-secret\nexport TOKEN=x\n", "600")
+    machine.run("systemctl reload shoal-task@web", fails=True)
+    for command in ("journalctl -u shoal-task@web -n 10", "shoal doctor"):
+        check("/etc/shoal/web.env:2" in machine.run(command, fails=None).stdout, f"`{command}` misses the ignored line")
     machine.write("/etc/shoal/web.env", "SECRET_KEY=another-secret\n", "600")
     site.ship("5")
     check(site.page()["secret"] == "another-secret", "the new worker has the old secret")
