@@ -50,6 +50,7 @@ void visit(V& v, ProposalReport& x) {
   v("has_pending_options", x.has_pending_options);
   v("unclaimed", x.unclaimed);
   v("must_wait", x.must_wait);
+  v("leaving", x.leaving);
 }
 
 template <typename V>

@@ -51,6 +51,7 @@ struct ProposalReport {
   bool has_pending_options = false;
   std::vector<std::string> unclaimed{};
   bool must_wait = false;  // True if the report's refusal will end by itself.
+  std::vector<std::string> leaving{};
 };
 
 struct SidecarReport {

@@ -144,7 +144,8 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
     unsettled_.erase(id);
   }
   claimant.verdict = std::move(verdict);
-  if (tried) end_trial(now_ms, *tried);
+  if (tried) end_trial(now_ms, *tried, claimant.claims);
+  if (!task.former.empty()) give_up_narrower_routes(now_ms, claimant);
 }
 
 bool Router::is_allowed(std::string_view route) const {
@@ -536,6 +537,7 @@ std::string Router::heir_of(std::string_view route, const Entry& entry, std::int
 
 std::vector<Router::TaskId> Router::review(std::int64_t now_ms) {
   std::erase_if(new_owners_ms_, [now_ms](const auto& named) { return now_ms - named.second >= kNewOwnerWaitMs; });
+  drop_given_up(now_ms);
   std::vector<TaskId> ids(unsettled_.begin(), unsettled_.end());
   if (std::exchange(must_review_all_, false)) {
     ids.clear();

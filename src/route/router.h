@@ -178,6 +178,7 @@ class Router {
     bool is_final = false;               // True if the task has ended its trial.
     bool has_pending_options = false;    // True if other options apply too, or instead.
     std::vector<std::string> unclaimed;  // These routes of the backend are claimed by no task.
+    std::vector<std::string> leaving;    // These routes are still there, and will be removed as soon as that is safe.
   };
   [[nodiscard]] Progress progress_of(const Proposal& proposal) const;
 
@@ -186,10 +187,10 @@ class Router {
   /// Returns true if review() should be called. Returns false until `has_peers_routes` is set, to avoid repeated
   /// reviews while the peers' tables are being copied.
   [[nodiscard]] bool needs_review() const {
-    return knowledge_.has_peers_routes && (must_review_all_ || (has_news_ && !unsettled_.empty()));
+    return knowledge_.has_peers_routes && (must_review_all_ || (has_news_ && has_unsettled()));
   }
   /// Returns true if a verdict may change merely because time passes. The caller must then call review() periodically.
-  [[nodiscard]] bool has_unsettled() const { return !unsettled_.empty(); }
+  [[nodiscard]] bool has_unsettled() const { return !unsettled_.empty() || !given_up_.empty(); }
 
   /// Returns null for an unknown task.
   [[nodiscard]] const Grant* verdict(TaskId id) const;
@@ -327,8 +328,11 @@ class Router {
   /// Applies the options on which all tasks must agree. REQUIRES: the backend has only the task that wants them.
   void change_in_place(std::int64_t now_ms, const std::string& route, const Target& wanted);
   /// Removes the routes that the task has declared before or during its trial, and that no task claims now.
-  void end_trial(std::int64_t now_ms, const Task& tried);
-  void drop_unclaimed(std::int64_t now_ms, const std::string& route, const std::string& backend);
+  void end_trial(std::int64_t now_ms, const Task& tried, const Claims& remaining);
+  void give_up_narrower_routes(std::int64_t now_ms, const Claimant& claimant);
+  void drop_given_up(std::int64_t now_ms);
+  /// Returns false if the route cannot be removed yet.
+  [[nodiscard]] bool drop_unclaimed(std::int64_t now_ms, const std::string& route, const std::string& backend);
 
   Rules rules_;
   BackendLines lines_;
@@ -345,7 +349,12 @@ class Router {
   std::map<std::string, std::int64_t, std::less<>> stops_ms_;
   std::map<std::string, Retraction> retractions_;  // The key is the route.
   std::map<std::string, Entry> displaced_;  // These are the entries that routes had before a task on trial took them.
-  std::uint64_t rule_changes_ = 0;          // This counts the changes of rules_ and demands_.
+  struct GivenUp {
+    std::string backend;
+    std::int64_t until_ms = 0;
+  };
+  std::map<std::string, GivenUp> given_up_;  // A reload has given up these routes, which have yet to be removed.
+  std::uint64_t rule_changes_ = 0;           // This counts the changes of rules_ and demands_.
   bool has_news_ = false;
   bool must_review_all_ = false;
 };

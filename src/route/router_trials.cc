@@ -14,6 +14,13 @@
 #include "route/router.h"
 
 namespace shoal::route {
+namespace {
+
+// A route that a task has given up may still be claimed for a while, as by its old worker's server or by another task's
+// trial. The proxy tries for this long to remove it.
+constexpr std::int64_t kGivenUpKeptMs = 300'000;
+
+}  // namespace
 
 std::vector<Demands::Saved> Router::demands_of(const Task& task) {
   std::vector<Demands::Saved> out(task.former.size() + 1, demand_of(task));
@@ -36,35 +43,64 @@ void Router::change_in_place(std::int64_t now_ms, const std::string& route, cons
   has_news_ = true;
 }
 
-void Router::end_trial(std::int64_t now_ms, const Task& tried) {
-  std::set<std::string> routes;
+void Router::end_trial(std::int64_t now_ms, const Task& tried, const Claims& remaining) {
   for (const Demands::Saved& demand : demands_of(tried)) {
-    for (ClaimedRoute& claimed : claims_of(demand.declaration).routes) routes.insert(std::move(claimed.route));
+    for (ClaimedRoute& claimed : claims_of(demand.declaration).routes) {
+      given_up_[std::move(claimed.route)] = {tried.backend, now_ms + kGivenUpKeptMs};
+    }
   }
-  // A route may have to wait for one that inherits its protection, so repeat until nothing changes.
-  for (std::uint64_t seen = 0; std::exchange(seen, table_.changes()) != table_.changes();) {
-    for (const std::string& route : routes) drop_unclaimed(now_ms, route, tried.backend);
+  for (const ClaimedRoute& kept : remaining.routes) {
+    given_up_.erase(kept.route);
+    displaced_.erase(kept.route);
   }
-  for (const std::string& route : routes) displaced_.erase(route);
+  drop_given_up(now_ms);
 }
 
-void Router::drop_unclaimed(std::int64_t now_ms, const std::string& route, const std::string& backend) {
+/// A former route below one of the task's present routes would keep its options for the new worker's requests, such as
+/// a prefix that is no longer to be stripped. Both routes lead to the same workers, so it need not wait for the trial.
+void Router::give_up_narrower_routes(std::int64_t now_ms, const Claimant& claimant) {
+  for (const Declaration& former : claimant.task.former) {
+    for (const ClaimedRoute& claimed : claims_of(former).routes) {
+      const Entry* const entry = table_.find(claimed.route);
+      if (entry == nullptr || entry->is_removed() || upholds(claimant, claimed.route)) continue;
+      if (claimed.options.is_protected() || entry->target.options.is_protected()) continue;
+      if (!upholds(claimant, route_below(claimed.route))) continue;
+      given_up_[claimed.route] = {claimant.task.backend, now_ms + kGivenUpKeptMs};
+    }
+  }
+  drop_given_up(now_ms);
+}
+
+void Router::drop_given_up(std::int64_t now_ms) {
+  const auto is_over = [&](const auto& row) {
+    if (now_ms <= row.second.until_ms && !drop_unclaimed(now_ms, row.first, row.second.backend)) return false;
+    displaced_.erase(row.first);
+    return true;
+  };
+  // A route may have to wait for one that inherits its protection, so repeat until nothing changes.
+  while (std::erase_if(given_up_, is_over) > 0) {
+  }
+}
+
+bool Router::drop_unclaimed(std::int64_t now_ms, const std::string& route, const std::string& backend) {
   const Entry* const entry = table_.find(route);
-  if (entry == nullptr || entry->target.backend != backend || !objection_to_removal(route).reason.empty()) return;
+  if (entry == nullptr || entry->target.backend != backend || rules_.fixed.contains(route)) return true;
+  if (!objection_to_removal(route).reason.empty()) return false;
   const auto displaced = displaced_.find(route);
   if (displaced == displaced_.end()) {
     // The route was there before the trial, so only an operator may pass its requests to another service.
     const Routes routes = in_force();
     const auto wider = routes.find(route_below(route));
-    if (wider != routes.end() && wider->second.backend != backend) return;
+    if (wider != routes.end() && wider->second.backend != backend) return true;
   } else if (const Entry& former = displaced->second; !former.is_removed()) {
     table_.put(route, {former.target, former.since_ms, std::max(now_ms, entry->next_version()), former.origin});
     has_news_ = true;
-    return;
+    return true;
   } else if (!can_take_back(route, *entry)) {
-    return;
+    return false;
   }
   write(now_ms, route, {});
+  return true;
 }
 
 Router::Refusal Router::objection_to(std::int64_t now_ms, const Proposal& proposal) const {
@@ -106,7 +142,8 @@ Router::Progress Router::progress_of(const Proposal& proposal) const {
   }
   for (const auto& [route, row] : table_.rows()) {
     if (row.entry.target.backend != proposal.backend || is_maintenance_key(route)) continue;
-    if (!rules_.fixed.contains(route) && !is_claimed(route, backend->second)) out.unclaimed.push_back(route);
+    if (rules_.fixed.contains(route) || is_claimed(route, backend->second)) continue;
+    (given_up_.contains(route) ? out.leaving : out.unclaimed).push_back(route);
   }
   return out;
 }

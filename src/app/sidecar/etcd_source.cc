@@ -283,16 +283,19 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
   if (change.lease != 0) told.owner = sidecar::owner_of_key(change.key, told.pool.view());
   const sidecar::KeyValue* const before = facts_.find(change.key);
   const bool changes_port = before != nullptr && sidecar::is_port_change(*before, told);
+  const std::string backend = told.pool.empty() ? config_.haproxy.backend : std::string(told.pool.view());
+  const std::string former_node(changes_port ? facts_.node_of(change.key) : std::string_view());
   const auto declare_routes = [&] {
     const std::string known_as(facts_.node_of(change.key));
     if (routing_ == nullptr || known_as.empty()) return;
-    const std::string backend = told.pool.empty() ? config_.haproxy.backend : std::string(told.pool.view());
     routing_->route_service().on_declared({known_as, backend, 0}, value.routes, {0, value.has_routes_on_trial});
   };
   // A running task that has just become protected would be taken out if the core judged it by its former routes.
   if (value.has_routes_on_trial) declare_routes();
   tell_value(change.key, told, value.tags);
   const std::string_view node = facts_.node_of(change.key);
+  if (changes_port && routing_ != nullptr)
+    routing_->route_service().on_renamed({former_node, backend, 0}, {std::string(node), backend, 0});
   if (changes_port) renewals_->on_moved(loop_.now(), node, change.lease, told.place.port);
   if (value.draining) renewals_->on_withdrawn(loop_.now(), node, change.lease);
   declare_routes();

@@ -127,6 +127,9 @@ void RouteChange::note_remains(const admin::SidecarReport& report) {
     add_note(outcome_.note,
              "former route options still apply while other tasks have them, or until the proxy has run for a minute");
   }
+  for (const std::string& route : report.proposal->leaving) {
+    add_note(outcome_.note, "the route " + route + " cannot be removed yet, and the proxy tries for five minutes");
+  }
   for (const std::string& route : report.proposal->unclaimed) {
     if (!tried_.contains(route)) continue;
     add_note(outcome_.note, "the route " + route +

@@ -31,6 +31,11 @@ bool DeclaredRoutes::put(Instant now, Key key, const route::Declaration& declara
   return true;
 }
 
+void DeclaredRoutes::carry_over(const Key& from, Key to) {
+  const auto known = entries_.find(from);
+  if (known != entries_.end() && !is_full()) entries_.insert_or_assign(std::move(to), known->second);
+}
+
 const DeclaredRoutes::Entry* DeclaredRoutes::entry_of(const sidecar::TaskRecord& record) const {
   const auto found = entries_.find({std::string(record.node.view()), std::string(record.announcement->pool.view()),
                                     record.announcement->generation.start_id});

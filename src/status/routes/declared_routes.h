@@ -32,6 +32,8 @@ class DeclaredRoutes {
 
   /// Returns true if the call added or changed an entry.
   bool put(Instant now, Key key, const route::Declaration& declaration, Stage stage);
+  /// Call this when a key in etcd becomes known by another name, so that a trial of its routes goes on.
+  void carry_over(const Key& from, Key to);
   /// Returns the task's routes, or null if they are not stored, as happens when the table was full.
   [[nodiscard]] const route::Declaration* find(const sidecar::TaskRecord& record) const;
   /// Returns the task's earlier declarations while it is on trial. If they are unknown, an empty one stands for them.

@@ -91,8 +91,8 @@ void RouteService::review(route::Proposal proposal, admin::SidecarReport& out) c
   out.refusal = refusal.reason;
   route::Router::Progress progress = router_.progress_of(proposal);
   const bool is_published = is_current() && (reloads_ == nullptr || !reloads_->is_loading());
-  out.proposal = {progress.is_granted && is_published, progress.is_final, progress.has_pending_options,
-                  std::move(progress.unclaimed), refusal.is_temporary};
+  out.proposal = {progress.is_granted && is_published, progress.is_final,    progress.has_pending_options,
+                  std::move(progress.unclaimed),       refusal.is_temporary, std::move(progress.leaving)};
 }
 
 bool RouteService::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {

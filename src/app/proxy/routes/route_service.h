@@ -37,6 +37,10 @@ class RouteService final : public sidecar::RouteJudge {
   /// or key to sidecar::Core.
   void on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration,
                    status::DeclaredRoutes::Stage stage);
+  /// See status::DeclaredRoutes::carry_over.
+  void on_renamed(const status::DeclaredRoutes::Key& from, const status::DeclaredRoutes::Key& to) {
+    declared_.carry_over(from, to);
+  }
   /// Answers a task that wants to change its routes in a reload.
   void review(route::Proposal proposal, admin::SidecarReport& out) const;
   /// Call this at the end of each event loop iteration. `is_catching_up` is true while routes are still being fetched
