@@ -51,6 +51,7 @@ void visit(V& v, RenewReport& x) {
   v("forwards_reload", x.forwards_reload);
   v("is_untested", x.is_untested);
   v("unapplied", x.unapplied);
+  v("restarts_good_release", x.restarts_good_release);
   v("applied", x.applied);
   v("route_fault", x.route_fault);
   v("limit_ms", x.limit_ms);

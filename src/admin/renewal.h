@@ -96,6 +96,8 @@ struct RenewReport {
   std::optional<std::string> warning{};      // This says that `directory` is probably not the one that was meant.
   std::optional<std::string> moved_link{};   // After a failure, these two are set as in TaskStatus.
   std::optional<std::string> link_fix{};
+  // After a failure without an old worker, this is set if the task starts the last good release by itself.
+  std::optional<bool> restarts_good_release{};
   // After a reload, this lists the changed settings that are in force. It may be empty, but an older task omits it.
   std::optional<std::string> applied{};
   // After a reload that has otherwise succeeded, this says why the changed routes may not be in force.

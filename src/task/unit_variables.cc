@@ -7,6 +7,26 @@
 
 namespace shoal::task {
 
+std::vector<std::string> removed_variables(Variables before, Variables after) {
+  std::set<std::string_view> kept;
+  for (const std::string& variable : after) kept.insert(variable_name(variable));
+  std::vector<std::string> out;
+  for (const std::string& variable : before) {
+    if (!kept.contains(variable_name(variable))) out.emplace_back(variable_name(variable));
+  }
+  return out;
+}
+
+std::vector<std::string> overridden_changes(Variables before, Variables after, Variables stronger) {
+  std::vector<std::string> out;
+  for (const std::string& variable : stronger) {
+    const std::string_view name = variable_name(variable);
+    const std::string_view value = variable_in(after, name);
+    if (!value.empty() && value != variable_in(before, name)) out.emplace_back(name);
+  }
+  return out;
+}
+
 UnitVariables::Merged UnitVariables::merge(std::span<const std::string> of_task, std::span<const std::string> of_unit,
                                            bool replaces) {
   Merged out;

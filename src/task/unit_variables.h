@@ -17,6 +17,14 @@
 
 namespace shoal::task {
 
+/// Returns the names of the variables in `before` that `after` lacks.
+[[nodiscard]] std::vector<std::string> removed_variables(std::span<const std::string> before,
+                                                         std::span<const std::string> after);
+/// Returns the names of the variables that have changed between `before` and `after`, and that `stronger` has too.
+[[nodiscard]] std::vector<std::string> overridden_changes(std::span<const std::string> before,
+                                                          std::span<const std::string> after,
+                                                          std::span<const std::string> stronger);
+
 class UnitVariables {
  public:
   struct Merged {

@@ -153,7 +153,9 @@ admin::RenewReport RenewHandler::report_on(const Request& request) const {
             .is_undone = true};
   }
   if (request.reload && !request.reload->refusal.empty()) {
-    return {admin::RenewState::kRefused, request.reload->refusal, request.reload->fix};
+    admin::RenewReport refused{admin::RenewState::kRefused, request.reload->refusal, request.reload->fix};
+    task_.releases.describe_links(refused.moved_link, refused.link_fix);
+    return refused;
   }
   admin::RenewReport report{admin::RenewState::kRunning, "checking the changed routes"};
   if (request.reload || !request.is_reload) {
@@ -178,6 +180,8 @@ admin::RenewReport RenewHandler::with_reload(admin::RenewReport report, const Ta
     const RouteChange::Outcome& routes = task_.reload.route_outcome();
     if (!routes.fault.empty()) report.route_fault = routes.fault;
     add(routes.note);
+    if (report.state == RenewState::kFailed && task_.reload.keeps_protection())
+      add("the new auth or allow stays in force, until a reload finds it removed from the file");
   }
   if (report.state == RenewState::kFailed) return report;
   report.applied = reload.applied;
@@ -280,6 +284,11 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   if (!trouble.seen.empty()) report.reason.append(fails_requests ? ": it " : ": ").append(trouble.seen);
   report.fix = trouble.fix;
   if (progress.fault == task::RenewalFault::kUndone) report.is_undone = true;
+  const bool keeps_running = fails_requests || progress.fault == task::RenewalFault::kUndone ||
+                             progress.fault == task::RenewalFault::kUnhealthy ||
+                             progress.fault == task::RenewalFault::kNotInRotation;
+  if (!progress.old_serves && !keeps_running && !config_.worker.before.empty() && !task_.is_stopping())
+    report.restarts_good_release = true;
   reject(ended_.back());
   // Without an old worker to go back to, the supervisor has logged nothing.
   if (fails_requests && !progress.old_serves) {

@@ -318,7 +318,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         service_manager_.reload_begins();  // Ends in `settle`.
         limits_.on_renewal_request(loop_.now());
         return reload_.request({.renews = config_.worker.on_hup == config::OnHup::kRenew,
-                                .done = [this](const TaskReload::Result&) { pass_sighup_on(); }});
+                                .done = [this](const TaskReload::Result& result) {
+ if (result.refusal.empty()) pass_sighup_on(); }});
       default: return forward(signal);
     }
   }
@@ -612,6 +613,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     }
     out.restarts = supervisor_.restarts();
     releases_.describe(worker_settings_.failure(), out);
+    if (!reload_.refusal().empty()) {
+      out.refused_reload = reload_.refusal();
+      releases_.describe_links(out.moved_link, out.link_fix);
+    }
     if (before_.command().pid() != 0) {
       out.before_pid = before_.command().pid();
       out.before_up_ms = to_ms(now - before_.command().started_at());
@@ -758,7 +763,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   BeforeGate before_{parts_, process_log_, renewal_, worker_settings_, releases_, before_handler()};
   TimeLimits limits_{config_, supervisor_};
   TaskReload reload_{parts_,
-                     {settings_, worker_settings_, gossip_, control_, [this] { return is_renewing(); },
+                     {settings_, worker_settings_, releases_, gossip_, control_, [this] { return is_renewing(); },
                       [this] { return wish_ != announce::Wish::kNone; }}};
   RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};

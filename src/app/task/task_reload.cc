@@ -8,6 +8,7 @@
 #include "config/changes.h"
 #include "config/limits.h"
 #include "config/text.h"
+#include "route/added_protection.h"
 #include "route/claims.h"
 
 namespace shoal::app {
@@ -20,7 +21,8 @@ constexpr std::size_t kReloadsWaitingMax = 8;
 bool has_new_protection(const RouteChange::Backends& wanted, const RouteChange::Backends& serving) {
   const auto signature = [](const route::Declaration& routes) { return protection_signature(claims_of(routes)); };
   for (std::size_t i = 0; i < wanted.size(); ++i) {
-    if (wanted[i].routes.is_protected() && signature(wanted[i].routes) != signature(serving[i].routes)) return true;
+    if (!wanted[i].routes.is_protected()) continue;
+    if (i >= serving.size() || signature(wanted[i].routes) != signature(serving[i].routes)) return true;
   }
   return false;
 }
@@ -43,7 +45,8 @@ TaskReload::TaskReload(const TaskParts& parts, Task task)
       routes_(
           parts, task_.control, [this] { return parts_.supervisor.is_serving() && !task_.is_held_out(); },
           [this] { advance(); }),
-      timer_(parts.loop, [this] { advance(); }) {}
+      timer_(parts.loop, [this] { advance(); }),
+      last_read_(backends_of(parts.config.task)) {}
 
 void TaskReload::request(Request request) {
   // A SIGHUP that still waits will read the same file.
@@ -56,12 +59,12 @@ void TaskReload::request(Request request) {
 }
 
 void TaskReload::follow() {
-  const RouteChange::Backends serving = backends_of(task_.settings.of(parts_.supervisor.generation()).config.task);
-  const bool is_undecided = task_.settings.is_undecided();
-  const RouteChange::Backends next =
-      step_ == Step::kProtects ? routes_after(task_.file.in_force(), wanted_) : backends_of(parts_.config.task);
-  const bool comes_early = step_ == Step::kProtects || (is_undecided && has_new_protection(next, serving));
-  routes_.follow(comes_early ? next : serving, !comes_early && !is_undecided);
+  RouteChange::Backends routes = backends_of(task_.settings.of(parts_.supervisor.generation()).config.task);
+  const RouteChange::Backends& read = step_ == Step::kProtects ? proposed_ : last_read_;
+  for (std::size_t i = 0; i < routes.size(); ++i) {
+    routes[i].routes = route::with_added_protection(routes[i].routes, read[i].routes);
+  }
+  routes_.follow(routes, step_ != Step::kProtects && !task_.settings.is_undecided());
   // The request may have waited for a renewal that has just ended. Its answer must not come in the middle of an event.
   if (step_ == Step::kWaits && !task_.is_renewing() && !is_changing_routes()) timer_.at(parts_.loop.now());
 }
@@ -81,8 +84,7 @@ bool TaskReload::take_step() {
     case Step::kLoads: load(); return true;
     case Step::kWaits:
       if (task_.is_renewing() || is_changing_routes()) return false;
-      step_ = Step::kProposes;
-      routes_.propose(routes_after(task_.file.in_force(), wanted_));
+      load();  // The file may have changed again meanwhile.
       return true;
     case Step::kProposes:
     case Step::kProtects: break;
@@ -90,8 +92,7 @@ bool TaskReload::take_step() {
   if (routes_.is_busy()) return false;
   if (!routes_.outcome().fault.empty()) {
     on_route_fault(routes_.outcome().fault);
-  } else if (step_ == Step::kProposes &&
-             has_new_protection(routes_after(task_.file.in_force(), wanted_), routes_.announced())) {
+  } else if (step_ == Step::kProposes && has_new_protection(proposed_, routes_.announced())) {
     step_ = Step::kProtects;
     follow();
   } else {
@@ -121,15 +122,23 @@ void TaskReload::load() {
   } else if (Result refusal = request.is_strict ? objection() : Result{}; !refusal.refusal.empty()) {
     return answer(std::move(refusal));
   }
-  if (routes_after(task_.file.in_force(), wanted_) == backends_of(parts_.config.task)) {
-    // A probation that has begun keeps its length.
-    if (!wanted_.errors.empty() || wanted_.config.worker.probation == worker.probation) return apply();
-    step_ = Step::kWaits;
-    return;
+  if (!wanted_.errors.empty()) return apply();
+  proposed_ = routes_after(task_.file.in_force(), wanted_);
+  if (proposed_ != backends_of(wanted_.config.task) && lacks_wanted_protection()) {
+    return answer({"its new auth or allow needs a restart, because its services have changed too", "restart the task"});
   }
-  if (const std::string fault = objection_of_token(wanted_.config); !fault.empty()) return on_route_fault(fault);
-  result_.changes_routes = true;
-  step_ = Step::kWaits;
+  result_.changes_routes = proposed_ != backends_of(parts_.config.task) || proposed_ != last_read_;
+  // A probation that has begun keeps its length.
+  if (!result_.changes_routes && wanted_.config.worker.probation == worker.probation) return apply();
+  if (const std::string fault = objection_of_token(wanted_.config); !fault.empty() && result_.changes_routes) {
+    return on_route_fault(fault);
+  }
+  step_ = task_.is_renewing() || is_changing_routes() ? Step::kWaits : Step::kProposes;
+  if (step_ == Step::kProposes) routes_.propose(proposed_);
+}
+
+bool TaskReload::lacks_wanted_protection() const {
+  return has_new_protection(backends_of(wanted_.config.task), routes_.announced());
 }
 
 TaskReload::Result TaskReload::objection() const {
@@ -166,21 +175,40 @@ std::vector<std::string> TaskReload::keys_for_restart() const {
 }
 
 void TaskReload::on_route_fault(const std::string& fault) {
-  if (requests_.front().is_strict) return answer({"its routes cannot be changed: " + fault});
+  // Even SIGHUP must not start a release without a protection that it may rely on.
+  if (requests_.front().is_strict || lacks_wanted_protection())
+    return answer({"its routes cannot be changed: " + fault});
   parts_.log.error("SIGHUP: the routes stay as they are", {{"reason", fault}});
   static_cast<void>(config::take_changes(task_.file.in_force(), wanted_, "task."));
+  proposed_ = last_read_;
   apply();
 }
 
 void TaskReload::apply() {
   if (wanted_.errors.empty()) {
     result_.applied = config::joined_keys(changes_between(task_.file.in_force(), wanted_).taken);
+    last_read_ = proposed_;
+    describe_variables();
   }
+  refusal_.clear();
   const bool has_news = task_.file.has_file() || wanted_.config.worker.inherited != parts_.config.worker.inherited;
   if (has_news && task_.file.take(wanted_, parts_.log)) task_.gossip.settings_changed();
   task_.settings.on_reread(requests_.front().renews);
   if (!parts_.config.gossip.keyring_file.empty()) task_.gossip.reload_keys();
   answer(std::move(result_));
+}
+
+void TaskReload::describe_variables() {
+  const std::vector<std::string>& before = parts_.config.worker.inherited;
+  const config::Worker& wanted = wanted_.config.worker;
+  if (const auto names = task::removed_variables(before, wanted.inherited);
+      !names.empty() && !result_.applied.empty()) {
+    result_.applied += " (without " + config::abridged(config::joined_keys(names)) + ")";
+  }
+  if (const auto names = task::overridden_changes(before, wanted.inherited, wanted.env); !names.empty()) {
+    result_.unapplied.append(result_.unapplied.empty() ? "" : "; ");
+    result_.unapplied += "worker.env overrides the unit's " + config::abridged(config::joined_keys(names));
+  }
 }
 
 void TaskReload::answer(Result result) {
@@ -190,6 +218,8 @@ void TaskReload::answer(Result result) {
   wanted_ = {};
   if (!result.refusal.empty() && !parts_.supervisor.is_stopping()) {
     parts_.log.error("a reload is refused, and nothing has changed", {{"reason", result.refusal}, {"fix", result.fix}});
+    refusal_ = result.refusal;
+    if (!task_.is_renewing()) task_.releases.on_refused();
   }
   follow();
   request.done(result);

@@ -2,7 +2,7 @@
 //
 // A service manager's reload applies every change or none. SIGHUP applies what it can, and logs the rest. Changed
 // routes are first shown to the proxies. They then follow the worker that serves, except that a new protection applies
-// before the new worker starts.
+// before the new worker starts, and is never undone (route/added_protection.h).
 #pragma once
 
 #include <deque>
@@ -13,6 +13,7 @@
 
 #include "app/gossip/gossip_driver.h"
 #include "app/task/route_change.h"
+#include "app/task/worker_releases.h"
 #include "app/task/worker_settings.h"
 #include "config/settings_file.h"
 #include "task/unit_variables.h"
@@ -37,6 +38,7 @@ class TaskReload {
   struct Task {
     config::SettingsFile& file;
     WorkerSettings& settings;
+    WorkerReleases& releases;
     GossipDriver& gossip;
     GossipControl& control;
     std::function<bool()> is_renewing;
@@ -55,6 +57,10 @@ class TaskReload {
   /// Returns true until the routes are final, and the proxies have been asked about them.
   [[nodiscard]] bool is_changing_routes() const { return routes_.is_on_trial() || routes_.is_busy(); }
   [[nodiscard]] const RouteChange::Outcome& route_outcome() const { return routes_.outcome(); }
+  /// Returns true if the routes have a protection that the settings in force lack.
+  [[nodiscard]] bool keeps_protection() const { return routes_.announced() != backends_of(parts_.config.task); }
+  /// Says why the last request was refused, or returns an empty string.
+  [[nodiscard]] const std::string& refusal() const { return refusal_; }
 
  private:
   enum class Step : std::uint8_t { kLoads, kWaits, kProposes, kProtects };
@@ -65,8 +71,11 @@ class TaskReload {
   void load();
   [[nodiscard]] Result objection() const;
   [[nodiscard]] std::vector<std::string> keys_for_restart() const;
+  [[nodiscard]] bool lacks_wanted_protection() const;
   void on_route_fault(const std::string& fault);
   void apply();
+  /// Adds the variables to the result that the worker loses, or does not get although they have changed.
+  void describe_variables();
   void answer(Result result);
 
   const TaskParts& parts_;
@@ -75,9 +84,12 @@ class TaskReload {
   reactor::Timer timer_;
   task::UnitVariables variables_;
   std::deque<Request> requests_;
-  // The next three members belong to the first request.
+  RouteChange::Backends last_read_;  // The last applied reload has brought these routes, even if it has failed.
+  std::string refusal_;
+  // The next four members belong to the first request.
   Step step_ = Step::kLoads;
   config::Loaded wanted_;
+  RouteChange::Backends proposed_;
   Result result_;
 };
 

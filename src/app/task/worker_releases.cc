@@ -70,6 +70,7 @@ void WorkerReleases::on_worker_ready(std::uint32_t generation) {
     rejected_generation_ = generation;
   } else {
     good_ = std::exchange(restarted_, {});
+    std::erase_if(moved_, [](const MovedLink& moved) { return moved.rejected.empty(); });
   }
   restarted_generation_ = 0;
 }
@@ -96,6 +97,15 @@ void WorkerReleases::on_rejected(std::uint32_t generation, bool has_other_settin
   std::optional<std::string> fix;
   describe_links(text, fix);
   if (text) log_.warn("a link still points at the rejected release", {{"reason", *text}, {"fix", *fix}});
+}
+
+void WorkerReleases::on_refused() {
+  for (const task::ReleaseLink& link : good_.links.all()) {
+    const auto is_noted = [&link](const MovedLink& moved) { return moved.good.path == link.path; };
+    if (good_.links.find(link.path) != &link || std::any_of(moved_.begin(), moved_.end(), is_noted)) continue;
+    const std::string target = reader_.target(link.path);
+    if (!target.empty() && target != link.target && reader_.exists(link.resolved)) moved_.push_back({link, {}});
+  }
 }
 
 void WorkerReleases::describe_links(std::optional<std::string>& text, std::optional<std::string>& fix) const {

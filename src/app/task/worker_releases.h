@@ -34,12 +34,16 @@ class WorkerReleases {
   void on_passed();
   /// `generation` is the rejected worker, or 0. `has_other_settings` is true if it came with changed settings.
   void on_rejected(std::uint32_t generation, bool has_other_settings);
+  /// Notes the links that have moved for a reload which was refused.
+  void on_refused();
 
   /// Adds the tried release's directory, and any link to be put back, to the report of the renewal that has just ended.
   void describe(admin::RenewReport& report) const;
   /// Adds the last renewal's `failure`, unless that is empty or the operator has mended its cause.
   /// REQUIRES: `status.workers` is filled in.
   void describe(const std::string& failure, admin::TaskStatus& status) const;
+  /// Leaves `text` and `fix` unset if every link leads to the good release.
+  void describe_links(std::optional<std::string>& text, std::optional<std::string>& fix) const;
 
  private:
   struct Release {
@@ -51,13 +55,11 @@ class WorkerReleases {
   };
   struct MovedLink {
     task::ReleaseLink good;
-    std::string rejected;  // The link led here when the renewal failed.
+    std::string rejected;  // The link led here when the renewal failed. This is empty after a refusal.
   };
 
   [[nodiscard]] Release present() const;
   [[nodiscard]] config::Worker pinned(const Release& release) const;
-  /// Leaves `text` and `fix` unset if every link leads to the good release.
-  void describe_links(std::optional<std::string>& text, std::optional<std::string>& fix) const;
 
   const config::Config& config_;
   Log& log_;

@@ -12,13 +12,14 @@ void WorkerSettings::on_reread(bool renews) {
   if (is_undecided()) return;
   // No new worker follows, so the routes belong to the running one at once.
   good_ = latest_;
-  const auto give_routes = [this](Snapshot& settings) {
-    auto changed = std::make_shared<config::Loaded>(*settings);
-    static_cast<void>(config::take_changes(*latest_, *changed, "task."));
-    settings = std::move(changed);
-  };
-  for (auto& [generation, settings] : started_with_) give_routes(settings);
-  if (prepared_) give_routes(prepared_);
+  for (auto& [generation, settings] : started_with_) give_good_routes(settings);
+  if (prepared_) give_good_routes(prepared_);
+}
+
+void WorkerSettings::give_good_routes(Snapshot& settings) const {
+  auto changed = std::make_shared<config::Loaded>(*settings);
+  static_cast<void>(config::take_changes(*good_, *changed, "task."));
+  settings = std::move(changed);
 }
 
 void WorkerSettings::on_preparation(bool is_renewal) {
@@ -59,7 +60,10 @@ void WorkerSettings::on_passed() {
 }
 
 std::string WorkerSettings::on_rejected(const std::string& reason) {
-  on_trial_ = 0;
+  // If the old worker was stopped first, the rejected one still counts as serving.
+  if (const auto tried = started_with_.find(std::exchange(on_trial_, 0)); tried != started_with_.end()) {
+    give_good_routes(tried->second);
+  }
   prepared_ = nullptr;
   prepares_renewal_ = false;
   failure_ = reason;

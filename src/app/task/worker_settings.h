@@ -46,6 +46,7 @@ class WorkerSettings {
   using Snapshot = std::shared_ptr<const config::Loaded>;
 
   [[nodiscard]] Snapshot in_force() const { return std::make_shared<const config::Loaded>(file_.in_force()); }
+  void give_good_routes(Snapshot& settings) const;
   void remember(std::uint32_t generation, Snapshot settings, std::uint32_t serving);
   std::string put_back();
 

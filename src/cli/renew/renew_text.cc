@@ -79,12 +79,13 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
   lines.push_back(task.name + (task.result == RenewResult::kRefused ? " cannot be renewed: " : ": ") + report.reason);
   tell_worker_output(report.output, lines);
   if (!report.fix.empty()) lines.push_back("fix: " + report.fix);
-  if (task.result != RenewResult::kFailed) return;
-  if (report.directory) lines.push_back(task.name + ": the renewal used the directory " + *report.directory);
+  if (report.directory && task.result == RenewResult::kFailed)
+    lines.push_back(task.name + ": the renewal used the directory " + *report.directory);
   if (report.moved_link && report.link_fix) {
     lines.push_back(task.name + ": " + *report.moved_link);
     lines.push_back("put the link back: " + *report.link_fix);
   }
+  if (task.result != RenewResult::kFailed) return;
   if (report.unapplied) lines.push_back(task.name + ": " + *report.unapplied);
   if (report.route_fault) lines.push_back(task.name + ": its routes are not confirmed: " + *report.route_fault);
   if (report.unconfirmed) {
@@ -96,6 +97,14 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
     return;
   }
   if (report.old_worker_serves) return lines.push_back(task.name + ": the old worker is still serving");
+  if (report.restarts_good_release) {
+    return lines.push_back(task.name +
+                           ": the old worker is NOT serving, but the task starts the last good release again");
+  }
+  if (report.unapplied) {
+    return lines.push_back(task.name + ": the old worker is NOT serving, and the task's next worker gets the former " +
+                           "settings with the program that is in place; mend the cause, and reload again");
+  }
   lines.push_back(task.name + ": the old worker is NOT serving; put a working program in place, and run `shoal renew " +
                   task.name + "`, or start the task again if it has exited");
 }

@@ -107,8 +107,12 @@ void add_task(const admin::TaskStatus& t, Rows& rows) {
   if (t.failed_renewal) {
     rows.push_back({"last renewal", "failed: " + plain_text(*t.failed_renewal) + "; " +
                                         plain_text(t.moved_link.value_or(admin::kRestartRunsRejected))});
-    if (t.link_fix) rows.push_back({"put the link back", plain_text(*t.link_fix)});
   }
+  if (t.refused_reload) {
+    const std::string link = t.moved_link && !t.failed_renewal ? "; " + *t.moved_link : "";
+    rows.push_back({"last reload", "refused: " + plain_text(*t.refused_reload + link)});
+  }
+  if (t.link_fix) rows.push_back({"put the link back", plain_text(*t.link_fix)});
   for (const admin::Guess& guess : t.guesses) {
     rows.push_back({guess.ambiguous ? "doubtful guess" : "guess", plain_text(guess.seen)});
     rows.push_back({"  cost", guess.cost.empty() ? "none" : plain_text(guess.cost)});

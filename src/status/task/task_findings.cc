@@ -157,6 +157,15 @@ void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const
   find_guesses(report, task, out);
   if (worker_serves) find_refusals(report, task, since, ready.reason, out);
   find_full_queues(task, out);
+  if (task.refused_reload && !report.own.stopping) {
+    out.push_back({std::string(report.own.name), "the last reload was refused: " + *task.refused_reload,
+                   "the task runs with other settings than its files have, and a restart or reboot would use those",
+                   "correct the settings and reload again, or restart the task"});
+    if (task.moved_link && task.link_fix && !task.failed_renewal) {
+      out.back().matters += "; " + *task.moved_link;
+      out.back().fix += "; otherwise put the link back: " + *task.link_fix;
+    }
+  }
   if (task.failed_renewal && !report.own.stopping) {
     out.push_back({std::string(report.own.name), "the last renewal failed: " + *task.failed_renewal,
                    std::string(admin::kRestartRunsRejected) +

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "route/added_protection.h"
 #include "route/proposal.h"
 #include "route/router.h"
 #include "support/texts.h"
@@ -72,6 +73,65 @@ TEST_CASE_FIXTURE(Proxy, "A route that a task gives up does not pass to another 
   announce(fresh, {blog});
   announce(fresh);
   CHECK(router.progress_of({"web", fresh}).unclaimed == std::vector<std::string>{"shop.com/blog"});
+}
+
+TEST_CASE_FIXTURE(Proxy, "A rejected route goes when the last task that has tried it gives it up") {
+  start_shop("shop.com");
+  announce(fresh);
+  const std::string before = table();
+  const Declaration tried = declared("new.com shop.com/blog");
+  announce(tried, {fresh});
+  static_cast<void>(router.set_task(++now_ms, 3, {"web", tried, true}));
+  announce(fresh, {tried});
+  announce(fresh);
+  CHECK(table() != before);
+  router.remove_task(3);
+  static_cast<void>(router.review(++now_ms));
+  CHECK(table() == before);
+}
+
+TEST_CASE_FIXTURE(Proxy, "A former route does not strip the prefix for a wider route on trial") {
+  const Declaration stripped{"a.com/v1", Options(true, "")};
+  const Declaration whole = declared("a.com");
+  announce(stripped);
+  announce(whole, {stripped});
+  CHECK(table() == "a.com>web()");
+  announce(stripped, {stripped, whole});
+  announce(stripped);
+  CHECK(table() == "a.com/v1>web(strip)");
+}
+
+TEST_CASE_FIXTURE(Proxy, "A route that is given up in the proxy's first minute goes after that minute") {
+  announce(declared("new.com old.com"));
+  router.set_knowledge({true, false, now_ms + 1});
+  announce(fresh, {declared("new.com old.com")});
+  announce(fresh);
+  CHECK(router.progress_of({"web", fresh}).leaving == std::vector<std::string>{"old.com"});
+  CHECK(router.has_unsettled());
+  router.set_knowledge({true, true});
+  static_cast<void>(router.review(now_ms + 60'000));
+  CHECK((table() == "new.com>web()" && !router.has_unsettled()));
+}
+
+TEST_CASE("An added protection brings none of the other changes along, and lifts nothing") {
+  const auto added = [](const Declaration& serving, const Declaration& wanted) {
+    const Declaration out = with_added_protection(serving, wanted);
+    return out.routes + " | " + out.options.text();
+  };
+  const Declaration api{"a.com/api", Options(true, "1.timeout=5s")};
+  CHECK(added(api, declared("b.com a.com/api/admin", "2.auth=staff sticky=true")) ==
+        "a.com/api a.com/api/admin | strip 1.timeout=5s 2.auth=staff 2.timeout=5s");
+  CHECK(added(api, declared("b.com", "1.auth=staff")) == "a.com/api | strip 1.timeout=5s");
+  CHECK(added(declared("a.com"), declared("b.com", "auth=staff")) == "a.com | auth=staff");
+  CHECK(added(declared("a.com"), declared("a.com a.com/up", "auth=staff 2.auth=off")) ==
+        "a.com a.com/up | 2.auth=off auth=staff");
+  CHECK(added(declared("a.com", "auth=a"), declared("a.com a.com/up", "auth=b 2.auth=off")) == "a.com | auth=a");
+  CHECK(added(declared("a.com", "auth=a"), declared("a.com a.com/x", "auth=a 2.auth=b")) ==
+        "a.com a.com/x | 2.auth=b auth=a");
+  CHECK(added(declared("*.a.com"), declared("x.a.com", "1.auth=a")) == "*.a.com x.a.com | 2.auth=a");
+  const Declaration full = declared("a.com " + std::string(230, 'b') + ".com " + std::string(230, 'c') + ".com");
+  const Declaration wanted = declared("a.com a.com/admin", "2.auth=a");
+  CHECK(with_added_protection(full, wanted) == wanted);
 }
 
 TEST_CASE_FIXTURE(Proxy, "A proposal changes nothing, and a final refusal comes before a wait") {

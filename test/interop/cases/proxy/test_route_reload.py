@@ -6,14 +6,15 @@ import signal
 import threading
 
 from rig import PYTHON, WORKER, check, free_port, hold_true, merged, released, test, wait_until
-from rig.cli.commands import end
+from rig.cli.commands import end, run
 from rig.etcd import Cluster
-from rig.probation import Site
+from rig.probation import Site, await_probation
 from rig.proxy.client import RoutedLoad
 from rig.proxy.options import QUICK_HASH, login
 from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.releases import status_of
 from rig.trust.cluster import APP, SHOP, TokenProxy, serving
-from rig.unit_reload import begin_reload, reload_unit, rewrite
+from rig.unit_reload import begin_reload, reload_unit, rewrite, serving_pid
 
 PROBATION = {"worker": {"probation": "1s"}}
 STAFF = login("ann", "secret")
@@ -130,12 +131,67 @@ def test_a_reload_protects_a_route_before_the_worker_that_relies_on_it_starts(sc
         check(seen <= {f"{renewal} v1", 401} and 401 in seen, f"a client without a password has seen {seen}")
 
 
+@test(seconds=90)
+def test_a_protection_stays_for_a_rejected_release_until_the_file_loses_it(scene):
+    proxy = Proxy(scene, more=WITH_STAFF)
+    site = Site(scene, "", PROBATION, proxy=proxy)
+    task = site.task("a", {"task": {"backend": "web", "route": ["web.test"]}, "worker": {"renewal": "stop-first"}})
+    proxy.wait_serving(task.start())
+    site.install("v2", crash_after=0.5)
+    reload_with(task, 1, ["auth or allow stays in force"], route=["web.test", "web.test/admin", "new.test"],
+                route_option=["web.test/admin auth=staff"])
+    site.install("v3")
+    with never_open(proxy.client, "web.test/admin"):
+        run(task, "renew")
+        proxy.client.expect({"web.test": "a v3", "new.test": 404})
+    reload_with(task)
+    proxy.client.expect({"web.test/admin": "a v3"})
+
+
+@test(seconds=60)
+def test_sighup_keeps_the_worker_if_a_new_protection_cannot_be_applied(scene):
+    proxy = Proxy(scene, more=WITH_STAFF)
+    serving_task(scene, proxy, "shop", "shop.test", backend="shop")
+    task = serving_task(scene, proxy, "web", "web.test", backend="web")
+    worker = serving_pid(task)
+    for more in ({"route": ["web.test", "shop.test"]}, {"backend": "other"}):
+        mark = task.log.mark()
+        rewrite(task, {"task": {"route_option": ["auth=staff"], **more}})
+        task.signal(signal.SIGHUP)
+        task.log.wait_for("a reload is refused", 20, mark)
+        run(task, "doctor", 1, ["the last reload was refused"])
+    check(serving_pid(task) == worker, "the worker was replaced")
+
+
+@test(seconds=60)
+def test_a_sighup_that_waits_for_a_renewal_reads_the_file_when_its_turn_comes(scene):
+    site = Site(scene, "", {"worker": {"probation": "3s", "on_hup": "renew"}})
+    task = site.proxy.wait_serving(site.task("a", {"task": {"route": ["web.test"]}}).start())
+    reload = begin_reload(task)
+    await_probation(reload, "a")
+    rewrite(task, {"task": {"route": ["new.test"]}, "worker": {"command": ["/bin/false"]}})
+    task.signal(signal.SIGHUP)
+    status_of(task)  # The task has handled the signal when it answers.
+    rewrite(task, {"task": {"route": ["new.test"]}})
+    end(reload)
+    wait_until(lambda: site.proxy.client.who("new.test") == "a v1", 20, "the new route")
+    check(not task.log.find("/bin/false"), "the task has run a command that the file no longer had")
+
+
+@test(seconds=60)
+def test_a_reload_through_etcd_removes_a_route_although_the_worker_moves(scene):
+    site = Site(scene, "", PROBATION, by_etcd=True)
+    task = site.proxy.wait_serving(site.task("a", {"task": {"route": ["web.test", "old.test"]}}).start())
+    said = reload_with(task, route=["web.test"])
+    check("old.test" not in said and "old.test" not in site.proxy.routes(), f"the route has stayed: {said}")
+
+
 @test(seconds=60)
 def test_the_routes_of_a_reload_wait_for_its_migration(scene):
-    proxy, hold = Proxy(scene), pathlib.Path(scene.path("hold"))
+    proxy, hold = Proxy(scene, more=WITH_STAFF), pathlib.Path(scene.path("hold"))
     before = ["sh", "-c", f"while [ -e {hold} ]; do sleep 0.05; done; [ ! -e {hold}.fails ]"]
     task = serving_task(scene, proxy, "web", "old.test", backend="web", more={"worker": {"before": before}})
-    rewrite(task, {"task": {"route": ["new.test"]}})
+    rewrite(task, {"task": {"route": ["new.test", "new.test/admin"], "route_option": ["new.test/admin auth=staff"]}})
     for code, routes in ((1, {"old.test": "web", "new.test": 404}), (0, {"old.test": 404, "new.test": "web"})):
         hold.touch()
         pathlib.Path(f"{hold}.fails").touch() if code else os.unlink(f"{hold}.fails")

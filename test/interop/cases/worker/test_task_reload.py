@@ -27,11 +27,13 @@ def check_variables(task, **wanted):
 @test(seconds=60)
 def test_a_reload_gives_the_new_worker_the_variables_of_the_unit(scene):
     site = Site(scene, "", QUICK)
-    task = unit_task(site, {"worker": {"restart": "always", "env_reload": "replace"}}, SECRET="old", DROPPED="1")
+    task = unit_task(site, {"worker": {"restart": "always", "env_reload": "replace", "env": {"MODE": "a"}}},
+                     SECRET="old", DROPPED="1")
     many = {f"VALUE_{number}": "ü 'x'\n=$y\\" * 2000 for number in range(20)}
     with site.traffic():
-        said = reload_unit(task, says=["in force: the unit's variables"], SECRET="hunter2", DROPPED=None, **many)
-    check_variables(task, SECRET="hunter2", DROPPED=None, MAINPID=None, **many)
+        said = reload_unit(task, says=["the unit's variables (without DROPPED)", "overrides the unit's MODE"],
+                           SECRET="hunter2", DROPPED=None, MODE="b", **many)
+    check_variables(task, SECRET="hunter2", MODE="a", DROPPED=None, MAINPID=None, **many)
     check("hunter2" not in said + pathlib.Path(task.log.path).read_text(encoding="utf-8"), "the secret is printed")
     crash(task)
     check_variables(task, SECRET="hunter2")
@@ -103,6 +105,21 @@ def test_a_reload_that_cannot_apply_everything_changes_nothing(scene):
     run(task, "renew")
     check_variables(task, SECRET="old")
     check(os.readlink(f"/proc/{serving_pid(task)}/cwd") != "/", "a refused reload has changed worker.dir")
+
+
+@test(seconds=60)
+def test_a_refused_reload_is_shown_with_its_link_until_one_is_applied(scene):
+    web = Releases(Site(scene, "", QUICK))
+    task = web.serve()
+    web.ship("v2")
+    rewrite(task, {"task": {"weight": 7}})
+    link = f"points at the untried release {web.path('v2')}"
+    reload_unit(task, 1, ["task.weight", link, "put the link back: ln -sfn"])
+    run(task, "status", says=["refused: ", link])
+    run(task, "doctor", 1, ["the last reload was refused"])
+    rewrite(task, {})
+    reload_unit(task)
+    check("refused" not in run(task, "status"), "the refusal is still shown")
 
 
 @test(seconds=60)

@@ -1,0 +1,18 @@
+// A task's reload may add a protection that the new release relies on. It has to apply before that release starts, and
+// must stay if the release is rejected, because a restart would run it all the same. The reload's other changes wait
+// for the new worker:
+//
+//   serving   a.com/api                   strip
+//   wanted    b.com a.com/api/admin       2.auth=staff
+//   result    a.com/api a.com/api/admin   strip 2.auth=staff
+#pragma once
+
+#include "route/route.h"
+
+namespace shoal::route {
+
+/// Returns `serving` with each protection of `wanted` that its requests lack. A route that has a value of its own for
+/// such an option keeps that value. Returns `wanted` if the result would be no valid declaration.
+[[nodiscard]] Declaration with_added_protection(const Declaration& serving, const Declaration& wanted);
+
+}  // namespace shoal::route
