@@ -178,7 +178,7 @@ def test_shoal_renew_changes_nothing_if_one_task_cannot_renew(scene):
     run(proxy, "renew proxy", 1, ["not a running task"])
     run(proxy, "renew", 64, ["name the tasks"])
     reload(attached, says=["z: reloaded"])
-    reload(proxy, code=1, says=["not a task"])
+    reload(proxy, says=["the settings are in force"])
     typed("renew", "--reload", str(os.getpid()), code=69, says=["not a running shoal"])
     check(starts(scene, "v1") == ["a"], "a worker was started")
 

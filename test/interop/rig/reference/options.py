@@ -123,6 +123,8 @@ class ShoalWithOptions(Shoal):
 
 
 def with_all_options(scene, site):
-    """Starts two proxies that have every option between them. A route has only one kind of authentication."""
-    return [ShoalWithOptions(scene, site, f"all-{kind}", [name for name in OPTIONS if name != f"{other}_auth"])
-            for kind, other in (("basic", "forward"), ("forward", "basic"))]
+    """Starts two proxies that have every option between them. A route has only one kind of authentication, and a task's
+    routes and options have a limited length."""
+    left_out = {"basic": ("forward_auth", "match", "redirect_from"), "forward": ("basic_auth", "redirect", "respond")}
+    return [ShoalWithOptions(scene, site, f"all-{kind}", [name for name in OPTIONS if name not in names])
+            for kind, names in left_out.items()]
