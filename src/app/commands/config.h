@@ -27,6 +27,7 @@ inline constexpr std::string_view kHelp =
     "reference  Describes every setting, in Markdown.\n\n"
     "Examples:\n"
     "  shoal config check -c shoal.toml\n"
+    "  shoal config check-env -c /etc/shoal/web.toml\n"
     "  shoal config print proxy --local   # Turn flags into a settings file.\n"
     "  shoal config reference\n\n"
     "Flags are those of shoal sidecar, shoal task and shoal proxy.\n\n";
