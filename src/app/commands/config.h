@@ -72,6 +72,7 @@ inline constexpr cli::Command kCheck{
     .scope = cli::Scope::kSettings,
     .overview =
         "  shoal config check [-c FILE] [flags]  Check all settings and start nothing.\n"
+        "  shoal config check-env -c FILE        Check the files of a systemd unit's variables.\n"
         "  shoal config print [-c FILE] [flags]  Show each value and where it came from.\n"
         "  shoal config reference                Describe every setting.\n",
     .help = kHelp,

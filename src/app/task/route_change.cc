@@ -132,8 +132,8 @@ void RouteChange::note_remains(const admin::SidecarReport& report) {
   }
   for (const std::string& route : report.proposal->unclaimed) {
     if (!tried_.contains(route)) continue;
-    add_note(outcome_.note, "the route " + route +
-                                " still leads to this service, until you run `shoal routes --remove " + route + "`");
+    const std::string command = "`shoal routes --remove " + route + "`";
+    add_note(outcome_.note, ("the route " + route + " still leads to this service, until you run ").append(command));
   }
 }
 

@@ -125,7 +125,7 @@ def commands():
     found = set()
     for line in re.findall(r"(?m)^  shoal ([a-z].*)$", shoal("--help")):
         first, _, rest = line.partition(" ")
-        second = re.match(r"[a-z]+(\|[a-z]+)*(?= )", rest)
+        second = re.match(r"[a-z][a-z-]*(\|[a-z]+)*(?= )", rest)
         for word in first.split("|"):
             found |= {(word, w) for w in (second.group(0).split("|") if second else [""])}
     return found
