@@ -44,7 +44,12 @@ void ProbationWatch::poll(bool may_have_company) {
   const bool keeps_port = task_.services.renewal_way() != task::RenewalWay::kNewPort ||
                           (renewer_.is_exposed() && !renewer_.needs_own_port(ticket));
   trusts_peers_ = trusts_peers_ && !may_have_company && !keeps_port;
-  if (std::exchange(version_, sidecars_.version()) != sidecars_.version()) read_lists();
+  // On a shared socket, the new worker can fail requests before it counts as ready. Those must not look like the old
+  // version's failures, so the judge gets them when it watches the task.
+  const bool has_unwatched_share =
+      has_baseline_ && ticket == task_.supervisor.newcomer() && !renewer_.is_exposed() &&
+      task_.services.sockets().of(ticket).given[0].bound() == task_.services.first().bound();
+  if (!has_unwatched_share && std::exchange(version_, sidecars_.version()) != sidecars_.version()) read_lists();
   has_seen_requests_ = has_seen_requests_ || judge_.has_seen_requests(name);
   // A server that HAProxy has yet to take looks unhealthy. That is a fault of the move, which has its own time limit.
   const bool is_moving = renewer_.progress(ticket).stage == task::RenewalStage::kSwitching;

@@ -52,6 +52,14 @@ def test_on_probation_on_the_same_socket_the_old_worker_takes_over_after_a_crash
     goes_back_after_a_crash_and_after_errors(site, site.proxy)
 
 
+@test(seconds=60)
+def test_on_the_same_socket_the_errors_of_a_worker_that_is_not_yet_ready_are_no_excuse_for_it(scene):
+    site = Site(scene, "a", {"worker": {"socket": "pass", "ready": "delay:3s"}})
+    with site.traffic():
+        site.install("v2", status=500)
+        run(site.proxy, "renew a", 1, ["fails most of its requests", "the old worker is still serving"])
+
+
 @test(seconds=120)
 def test_a_program_that_crashes_on_probation_costs_none_of_five_tasks(scene):
     site = Site(scene, "abcde")
