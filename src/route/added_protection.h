@@ -11,8 +11,8 @@
 
 namespace shoal::route {
 
-/// Returns `serving` with each protection of `wanted` that its requests lack. A route that has a value of its own for
-/// such an option keeps that value. Returns `wanted` if the result would be no valid declaration.
+/// Returns `serving`, changed so that each of its requests has to pass the protections of both declarations.
+/// Returns `wanted` if the result would be no valid declaration.
 [[nodiscard]] Declaration with_added_protection(const Declaration& serving, const Declaration& wanted);
 
 }  // namespace shoal::route

@@ -125,9 +125,18 @@ TEST_CASE("An added protection brings none of the other changes along, and lifts
   CHECK(added(declared("a.com"), declared("b.com", "auth=staff")) == "a.com | auth=staff");
   CHECK(added(declared("a.com"), declared("a.com a.com/up", "auth=staff 2.auth=off")) ==
         "a.com a.com/up | 2.auth=off auth=staff");
-  CHECK(added(declared("a.com", "auth=a"), declared("a.com a.com/up", "auth=b 2.auth=off")) == "a.com | auth=a");
+  CHECK(added(declared("a.com", "auth=a"), declared("a.com a.com/up", "auth=b 2.auth=off")) ==
+        "a.com a.com/up | 2.auth=a auth=a,b");
+  CHECK(added(declared("a.com a.com/up", "2.auth=off auth=a"), declared("a.com", "auth=a")) ==
+        "a.com a.com/up | 2.auth=a auth=a");
+  CHECK(added(declared("a.com", "allow=10.0.0.0/8"), declared("b.com", "allow=10.1.0.0/16")) ==
+        "a.com | allow=10.1.0.0/16");
+  CHECK(added(declared("a.com", "allow=10.1.0.0/16"), declared("b.com", "allow=10.0.0.0/8")) ==
+        "a.com | allow=10.1.0.0/16");
+  CHECK(added(declared("a.com", "allow=10.0.0.0/8"), declared("b.com", "allow=11.0.0.0/8"))
+            .starts_with("a.com | allow="));
   CHECK(added(declared("a.com", "auth=a"), declared("a.com a.com/x", "auth=a 2.auth=b")) ==
-        "a.com a.com/x | 2.auth=b auth=a");
+        "a.com a.com/x | 2.auth=a,b auth=a");
   CHECK(added(declared("*.a.com"), declared("x.a.com", "1.auth=a")) == "*.a.com x.a.com | 2.auth=a");
   const Declaration full = declared("a.com " + std::string(230, 'b') + ".com " + std::string(230, 'c') + ".com");
   const Declaration wanted = declared("a.com a.com/admin", "2.auth=a");
