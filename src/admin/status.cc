@@ -97,6 +97,7 @@ void visit(V& v, TaskStatus& x) {
   v("by_hand", x.by_hand);
   v("etcd", x.etcd);
   v("failed_renewal", x.failed_renewal);
+  v("undone_settings", x.undone_settings);
   v("refused_reload", x.refused_reload);
   v("moved_link", x.moved_link);
   v("link_fix", x.link_fix);

@@ -26,6 +26,7 @@ std::string journal_command(const std::string& unit) {
 
 std::string last_end_of(const Unit& unit) {
   const std::string status = std::to_string(unit.status);
+  if (unit.result == "signal" && unit.status == 0) return "a signal has ended one of its commands, such as a reload";
   if (unit.result == "signal" || unit.result == "core-dump") return "it was killed by signal " + status;
   if (unit.result == "exit-code" || unit.result == "success") return "it exited with status " + status;
   return "systemd gives the cause as " + unit.result;

@@ -181,7 +181,7 @@ admin::RenewReport RenewHandler::with_reload(admin::RenewReport report, const Ta
     if (!routes.fault.empty()) report.route_fault = routes.fault;
     add(routes.note);
     if (report.state == RenewState::kFailed && task_.reload.keeps_protection())
-      add("the new auth or allow stays in force, until a reload finds it removed from the file");
+      add("the new auth or allow stays in force beside the former one, until you undo it in the file and reload");
   }
   if (report.state == RenewState::kFailed) return report;
   report.applied = reload.applied;
@@ -253,7 +253,8 @@ void RenewHandler::reject(Ended& ended) {
   admin::RenewReport& report = ended.report;
   const std::string keys = task_.settings.on_rejected(report.reason);
   if (!keys.empty())
-    report.unapplied = "the task has undone the changes to " + keys + "; only a reload tries them again";
+    report.unapplied = "the task has undone the changes to " + keys +
+                       ", but a restart would apply them, so undo them in the files too";
   task_.releases.on_rejected(ended.generation, !keys.empty());
   task_.releases.describe(report);
 }
@@ -287,8 +288,11 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   const bool keeps_running = fails_requests || progress.fault == task::RenewalFault::kUndone ||
                              progress.fault == task::RenewalFault::kUnhealthy ||
                              progress.fault == task::RenewalFault::kNotInRotation;
-  if (!progress.old_serves && !keeps_running && !config_.worker.before.empty() && !task_.is_stopping())
+  if (!progress.old_serves && (fails_requests || !keeps_running) && !config_.worker.before.empty() &&
+      !task_.is_stopping()) {
     report.restarts_good_release = true;
+    if (fails_requests) task_.replace_worker(progress.generation);
+  }
   reject(ended_.back());
   // Without an old worker to go back to, the supervisor has logged nothing.
   if (fails_requests && !progress.old_serves) {

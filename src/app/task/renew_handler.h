@@ -46,6 +46,8 @@ class RenewHandler {
     TaskReload& reload;
     std::function<void()> on_reload;  // See TaskRenewal::on_reload.
     std::function<void()> forward_hup;
+    /// Restarts the worker at the end of the event loop's turn, if this generation still serves.
+    std::function<void(std::uint32_t generation)> replace_worker;
     /// Returns the port that is announced for this service.
     std::function<std::uint16_t(std::size_t service)> port;
     std::function<admin::LastOutput()> last_output;

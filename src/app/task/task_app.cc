@@ -564,6 +564,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             .reload = reload_,
             .on_reload = [this] { renewal_.on_reload(); },
             .forward_hup = [this] { forward(SIGHUP); },
+            .replace_worker = [this](std::uint32_t generation) { to_replace_ = generation; },
             .port = [this](std::size_t service) { return services_.port(service); },
             .last_output = [this] { return workers_->last_output(); },
             .before = before_,
@@ -613,6 +614,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     }
     out.restarts = supervisor_.restarts();
     releases_.describe(worker_settings_.failure(), out);
+    if (out.failed_renewal && !worker_settings_.undone().empty()) out.undone_settings = worker_settings_.undone();
     if (!reload_.refusal().empty()) {
       out.refused_reload = reload_.refusal();
       releases_.describe_links(out.moved_link, out.link_fix);
@@ -679,6 +681,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (news.generation != 0 && news.generation == supervisor_.generation()) {
       drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
     }
+    const std::uint32_t rejected = std::exchange(to_replace_, 0);
+    if (rejected != 0 && rejected == supervisor_.generation() && !is_renewing())
+      drive_supervisor([this](Instant now) { supervisor_.restart_worker(now, supervisor_out_); });
     on_shared_failures(etcd_.take_shared_failures());
     while (const auto verdict = drain_.poll()) {
       drive_supervisor([&](Instant now) { supervisor_.on_verdict(now, *verdict, supervisor_out_); });
@@ -776,6 +781,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     std::uint32_t generation = 0;  // 0 = none.
     bool healthy = true;
   } health_news_;
+  std::uint32_t to_replace_ = 0;  // See RenewHandler::Task::replace_worker.
   bool carrying_out_ = false;
   bool drains_ = false;
   bool stop_requested_ = false;

@@ -9,6 +9,7 @@ namespace shoal::app {
 void WorkerSettings::on_reread(bool renews) {
   latest_ = in_force();
   is_awaited_ = is_awaited_ || renews;
+  undone_.clear();
   if (is_undecided()) return;
   // No new worker follows, so the routes belong to the running one at once.
   good_ = latest_;
@@ -77,6 +78,7 @@ void WorkerSettings::on_cancelled() {
 std::string WorkerSettings::put_back() {
   std::string keys = config::joined_keys(file_.put_back(*good_));
   latest_ = in_force();
+  if (!keys.empty()) undone_ = keys;
   if (!keys.empty()) log_.warn("the rejected worker's settings are undone", {{"settings", keys}});
   return keys;
 }

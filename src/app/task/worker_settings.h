@@ -39,6 +39,8 @@ class WorkerSettings {
   [[nodiscard]] bool is_undecided() const { return is_awaited_ || prepares_renewal_ || on_trial_ != 0; }
   /// Says why the last renewal failed, or returns an empty string.
   [[nodiscard]] const std::string& failure() const { return failure_; }
+  /// Returns the keys of the settings that have been put back since the last reload, and so differ from the files.
+  [[nodiscard]] const std::string& undone() const { return undone_; }
   /// Returns the settings of this worker, or those in force if it has yet to start.
   [[nodiscard]] const config::Loaded& of(std::uint32_t generation) const;
 
@@ -60,6 +62,7 @@ class WorkerSettings {
   std::uint32_t on_trial_ = 0;
   bool is_awaited_ = false;  // True if the settings in force belong to a reload whose worker has yet to start.
   std::string failure_;
+  std::string undone_;
 };
 
 }  // namespace shoal::app

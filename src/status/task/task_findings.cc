@@ -175,6 +175,10 @@ void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const
       out.back().matters = *task.moved_link;
       out.back().fix = "put the link back: " + *task.link_fix;
     }
+    if (task.undone_settings) {
+      out.back().matters += "; a restart would also apply the rejected changes to " + *task.undone_settings;
+      out.back().fix.insert(0, "undo those changes in the files, and reload; ");
+    }
   }
 }
 

@@ -122,6 +122,19 @@ def test_a_refused_reload_is_shown_with_its_link_until_one_is_applied(scene):
     check("refused" not in run(task, "status"), "the refusal is still shown")
 
 
+@test(seconds=90)
+def test_a_task_with_before_goes_back_to_the_good_release_although_it_has_stopped_that_first(scene):
+    web = Releases(Site(scene, "", SHORT))
+    task = web.serve(before=["./migrate"], renewal="stop-first")
+    with web.site.traffic():
+        for version, plan in (("v2", {"status": 500}), ("v3", {"crash_after": 0})):
+            web.ship(version, **plan)
+            rewrite(task, {"worker": {"env": {"RELEASE": version}}})
+            reload_unit(task, 1, ["starts the last good release again"])
+            web.site.expect("a v1")
+    run(task, "doctor", 1, ["rejected changes to worker.env"])
+
+
 @test(seconds=60)
 def test_a_reload_that_only_forwards_sighup_refuses_what_needs_a_new_worker(scene):
     site = Site(scene, "", QUICK)
