@@ -73,5 +73,6 @@ def test_pid1_passes_every_exit_code_on(scene):
     inner = Container(scene, "inner", ["stops_parent"])
     inner.started()
     inner.log.wait_for('"event":"worker accepts"', 10)  # Before that the signal may end it.
+    time.sleep(1.1)  # In its first second, a worker's SIGTERM counts as a misuse of LISTEN_FDS.
     inner.signal(signal.SIGUSR2)
     check(inner.wait(10) == 0, "asked from inside: not 0")
