@@ -24,10 +24,8 @@ class NumberedRoutes {
 
   /// Returns the numbers of the routes that match the requests of `route`, the best first.
   [[nodiscard]] std::vector<std::size_t> numbers_above(const std::string& route) const {
-    std::vector<std::string> candidates = {route};
-    for (std::string& wider : routes_matching(std::string(host_of(route)).append(path_of(route)))) {
-      if (!is_exact(wider) || is_exact(route)) candidates.push_back(std::move(wider));
-    }
+    std::vector<std::string> candidates = routes_covering(route);
+    candidates.insert(candidates.begin(), route);
     std::vector<std::size_t> out;
     for (const std::string& candidate : candidates) {
       const auto found = std::find(routes_.begin(), routes_.end(), candidate);
@@ -94,7 +92,7 @@ Declaration with_added_protection(const Declaration& serving, const Declaration&
     if (before.routes().empty() || !before.numbers_above(route).empty()) routes.push_back(route);
   }
   // A wider route comes first, because the narrower ones inherit from it.
-  std::stable_sort(routes.begin(), routes.end(), [&](const std::string& one, const std::string& other) {
+  std::stable_sort(routes.begin(), routes.end(), [](const std::string& one, const std::string& other) {
     return std::pair(path_of(one).size(), !one.starts_with('*')) <
            std::pair(path_of(other).size(), !other.starts_with('*'));
   });

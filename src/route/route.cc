@@ -254,4 +254,10 @@ std::vector<std::string> routes_matching(std::string_view url) {
   return out;
 }
 
+std::vector<std::string> routes_covering(std::string_view route) {
+  std::vector<std::string> out = routes_matching(std::string(host_of(route)).append(path_of(route)));
+  if (!is_exact(route)) std::erase_if(out, [](const std::string& one) { return is_exact(one); });
+  return out;
+}
+
 }  // namespace shoal::route

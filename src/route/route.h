@@ -102,5 +102,8 @@ struct Declaration {
 /// Returns every route that would match `url`, best match first, in HAProxy's order of precedence. Routes with
 /// conditions on headers are left out. The URL's scheme is optional.
 [[nodiscard]] std::vector<std::string> routes_matching(std::string_view url);
+/// Returns every route that would match all requests of `route`, best match first. Routes with conditions on headers
+/// are left out.
+[[nodiscard]] std::vector<std::string> routes_covering(std::string_view route);
 
 }  // namespace shoal::route

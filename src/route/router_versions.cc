@@ -105,8 +105,8 @@ void Router::end_demands(std::string_view backend) {
 }
 
 std::string Router::route_below(const std::string& route) const {
-  for (const std::string& wider : routes_matching(std::string(host_of(route)).append(path_of(route)))) {
-    if (wider == route || (is_exact(wider) && !is_exact(route))) continue;
+  for (const std::string& wider : routes_covering(route)) {
+    if (wider == route) continue;
     const Entry* const entry = table_.find(wider);
     if (rules_.fixed.contains(wider) || (entry != nullptr && !entry->is_removed())) return wider;
   }

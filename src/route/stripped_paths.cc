@@ -17,8 +17,7 @@ Options StrippedPaths::applied_to(std::string_view route, const Options& options
   if (by_route_.empty()) return options;
   auto claimed = by_route_.find(route);
   if (claimed == by_route_.end()) {
-    for (const std::string& wider : routes_matching(std::string(host_of(route)).append(path_of(route)))) {
-      if (is_exact(wider) && !is_exact(route)) continue;
+    for (const std::string& wider : routes_covering(route)) {
       claimed = by_route_.find(wider);
       if (claimed != by_route_.end()) break;
     }
