@@ -285,11 +285,10 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   if (!trouble.seen.empty()) report.reason.append(fails_requests ? ": it " : ": ").append(trouble.seen);
   report.fix = trouble.fix;
   if (progress.fault == task::RenewalFault::kUndone) report.is_undone = true;
-  const bool keeps_running = fails_requests || progress.fault == task::RenewalFault::kUndone ||
+  const bool keeps_running = progress.fault == task::RenewalFault::kUndone ||
                              progress.fault == task::RenewalFault::kUnhealthy ||
                              progress.fault == task::RenewalFault::kNotInRotation;
-  if (!progress.old_serves && (fails_requests || !keeps_running) && !config_.worker.before.empty() &&
-      !task_.is_stopping()) {
+  if (!progress.old_serves && !keeps_running && !config_.worker.before.empty() && !task_.is_stopping()) {
     report.restarts_good_release = true;
     if (fails_requests) task_.replace_worker(progress.generation);
   }
