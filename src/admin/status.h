@@ -110,7 +110,7 @@ struct TaskStatus {
   // This says why the last renewal failed. It is absent if none has failed, if a later one has succeeded, or if the
   // rejected release came by a symlink that has been put back.
   std::optional<std::string> failed_renewal{};
-  // That renewal has undone these settings, which the files may still have.
+  // This lists the settings whose changes the failed renewal has undone. The files may still hold those changes.
   std::optional<std::string> undone_settings{};
   std::optional<std::string> refused_reload{};  // This says why the last reload or SIGHUP has changed nothing.
   std::optional<std::string> moved_link{};   // This says which symlink still leads away from the last good release.

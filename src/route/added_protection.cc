@@ -11,7 +11,8 @@
 namespace shoal::route {
 namespace {
 
-/// NumberedRoutes is a declaration whose routes are numbered from 1, as in the names of its options.
+/// NumberedRoutes reads and changes the options of a task's routes. An option's name refers to a route by its position:
+/// `2.auth` belongs to the second route. The number 0 stands for the options that all routes share.
 class NumberedRoutes {
  public:
   explicit NumberedRoutes(Declaration declaration) : declaration_(std::move(declaration)) {
@@ -22,7 +23,7 @@ class NumberedRoutes {
     }
   }
 
-  /// Returns the numbers of the routes that match the requests of `route`, the best first.
+  /// Returns the positions of the task's routes that match all requests of `route`, best match first.
   [[nodiscard]] std::vector<std::size_t> numbers_above(const std::string& route) const {
     std::vector<std::string> candidates = routes_covering(route);
     candidates.insert(candidates.begin(), route);
@@ -34,7 +35,8 @@ class NumberedRoutes {
     return out;
   }
 
-  /// Returns the protection that the requests of `route` get, or none. An empty `route` asks for that of all routes.
+  /// Returns the values of `option`, such as `auth`, that apply to the requests of `route`. The result is empty if the
+  /// option is unset or off. If `route` is empty, this returns the values that all routes share.
   [[nodiscard]] Values protection_of(const std::string& route, std::string_view option) const {
     std::vector<std::size_t> numbers = route.empty() ? std::vector<std::size_t>() : numbers_above(route);
     numbers.push_back(0);
@@ -45,7 +47,7 @@ class NumberedRoutes {
     return {};
   }
 
-  /// Gives the requests of `route` this protection, and adds the route if that is necessary.
+  /// Makes `values` apply to the requests of `route`. If they differ from what applies now, a missing route is added.
   void protect(const std::string& route, std::string_view option, const Values& values) {
     if (protection_of(route, option) == values) return;
     const std::size_t number = route.empty() ? 0 : number_for(route);
@@ -56,7 +58,8 @@ class NumberedRoutes {
   [[nodiscard]] const Declaration& declaration() const { return declaration_; }
 
  private:
-  /// A new route gets the options of the route above it.
+  /// Returns the position of `route`. A missing route is added, with the options of the route that has served its
+  /// requests so far.
   std::size_t number_for(const std::string& route) {
     const std::vector<std::size_t> above = numbers_above(route);
     if (!above.empty() && routes_[above.front() - 1] == route) return above.front();
@@ -88,15 +91,16 @@ Declaration with_added_protection(const Declaration& serving, const Declaration&
   const NumberedRoutes after(wanted);
   std::vector<std::string> routes = before.routes();
   for (const std::string& route : after.routes()) {
-    // A task without routes gets its requests by the proxy's settings, which may lead any route to it.
+    // Only a route whose requests the task already gets needs protection now. If the task declares no routes, the
+    // proxy's settings may send it the requests of any route.
     if (before.routes().empty() || !before.numbers_above(route).empty()) routes.push_back(route);
   }
-  // A wider route comes first, because the narrower ones inherit from it.
+  // Protect a.com before a.com/admin, because the narrower route inherits the protection of the wider one.
   std::stable_sort(routes.begin(), routes.end(), [](const std::string& one, const std::string& other) {
     return std::pair(path_of(one).size(), !one.starts_with('*')) <
            std::pair(path_of(other).size(), !other.starts_with('*'));
   });
-  routes.emplace(routes.begin());
+  routes.emplace(routes.begin());  // The empty route stands for the options that all routes share.
   NumberedRoutes out(serving);
   for (const OptionSpec& option : option_table()) {
     if (!option.protects || option.stricter == nullptr) continue;

@@ -12,7 +12,7 @@
 namespace shoal::route {
 
 /// Returns `serving`, changed so that each of its requests has to pass the protections of both declarations.
-/// Returns `wanted` if the result would be no valid declaration.
+/// Returns `wanted` instead if that result is too large to announce, or has an invalid route or option.
 [[nodiscard]] Declaration with_added_protection(const Declaration& serving, const Declaration& wanted);
 
 }  // namespace shoal::route

@@ -44,8 +44,8 @@ void ProbationWatch::poll(bool may_have_company) {
   const bool keeps_port = task_.services.renewal_way() != task::RenewalWay::kNewPort ||
                           (renewer_.is_exposed() && !renewer_.needs_own_port(ticket));
   trusts_peers_ = trusts_peers_ && !may_have_company && !keeps_port;
-  // On a shared socket, the new worker can fail requests before it counts as ready. Those must not look like the old
-  // version's failures, so the judge gets them when it watches the task.
+  // On a shared socket, the new worker can fail requests before it counts as ready. The judge would blame the old
+  // version for them, so we do not read the sidecars' reports until the judge watches the new worker.
   const bool has_unwatched_share =
       has_baseline_ && ticket == task_.supervisor.newcomer() && !renewer_.is_exposed() &&
       task_.services.sockets().of(ticket).given[0].bound() == task_.services.first().bound();

@@ -781,7 +781,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     std::uint32_t generation = 0;  // 0 = none.
     bool healthy = true;
   } health_news_;
-  std::uint32_t to_replace_ = 0;  // See RenewHandler::Task::replace_worker.
+  std::uint32_t to_replace_ = 0;  // settle() restarts the rejected worker of this generation. 0 means none.
   bool carrying_out_ = false;
   bool drains_ = false;
   bool stop_requested_ = false;

@@ -39,7 +39,7 @@ class WorkerSettings {
   [[nodiscard]] bool is_undecided() const { return is_awaited_ || prepares_renewal_ || on_trial_ != 0; }
   /// Says why the last renewal failed, or returns an empty string.
   [[nodiscard]] const std::string& failure() const { return failure_; }
-  /// Returns the keys of the settings that have been put back since the last reload, and so differ from the files.
+  /// Names the settings whose changes a failed renewal has undone since the last reload, or returns an empty string.
   [[nodiscard]] const std::string& undone() const { return undone_; }
   /// Returns the settings of this worker, or those in force if it has yet to start.
   [[nodiscard]] const config::Loaded& of(std::uint32_t generation) const;
