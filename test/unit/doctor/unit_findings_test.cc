@@ -29,6 +29,7 @@ TEST_CASE("A unit is reported in every phase of a crash loop, and no longer once
   for (const char* words : {"shoal-task@web error", "status 78", "invalid", "`journalctl -u shoal-task@web`"})
     CHECK(contains(waiting, words));
   CHECK(contains(verdict("ActiveState=failed\nResult=signal\nExecMainStatus=9\n"), "signal 9"));
+  CHECK(contains(verdict("ActiveState=failed\nResult=signal\nExecMainStatus=0\n"), "such as a reload"));
   CHECK(contains(verdict("ActiveState=activating\nNRestarts=1\n"), "error"));
   CHECK(contains(verdict("ActiveState=active\nNRestarts=2\n"), "warning"));
   CHECK(verdict("ActiveState=active\nNRestarts=2\n", 100).empty());

@@ -133,8 +133,7 @@ TEST_CASE("An added protection brings none of the other changes along, and lifts
         "a.com | allow=10.1.0.0/16");
   CHECK(added(declared("a.com", "allow=10.1.0.0/16"), declared("b.com", "allow=10.0.0.0/8")) ==
         "a.com | allow=10.1.0.0/16");
-  CHECK(added(declared("a.com", "allow=10.0.0.0/8"), declared("b.com", "allow=11.0.0.0/8"))
-            .starts_with("a.com | allow="));
+  CHECK(added(declared("a.com", "allow=10.0.0.0/8"), declared("b.com", "allow=11.0.0.0/8")) == "a.com | allow=nobody");
   CHECK(added(declared("a.com", "auth=a"), declared("a.com a.com/x", "auth=a 2.auth=b")) ==
         "a.com a.com/x | 2.auth=a,b auth=a");
   CHECK(added(declared("*.a.com"), declared("x.a.com", "1.auth=a")) == "*.a.com x.a.com | 2.auth=a");
