@@ -39,13 +39,17 @@ int run_proxy_parent(const config::Config& config, std::vector<std::string> argu
   if (config.proxy.access_log) reactor::relay_appended_stdout();
   reactor::AppendFile lock;
   const auto take_lock = [&](const std::string& path) { return lock_proxy_directory(config, path, replaces, lock); };
-  if (const Result<void> prepared = prepare_proxy(config, take_lock); !prepared.ok()) {
+  FirstStart first_start(config);
+  if (const Result<void> prepared = prepare_proxy(config, take_lock, first_start); !prepared.ok()) {
     return fail_with(Error{prepared.error().code, adapted(prepared.error().message)});
   }
   lock.keep_only_lock();
-  const ColdStartHooks cold_start{[&] { begin_cold_start(config); }, [&] { return is_cold_start_pending(config); }};
+  const ColdStartHooks cold_start{[&] { begin_cold_start(config); }, [&] { return is_cold_start_pending(config); },
+                                  [&] { return first_start.fall_back(); }, [&] { first_start.on_up(); }};
   const int code = run_parent(config, std::move(arguments), input, &lock, cold_start);
-  const std::vector<std::string> problems = code == 1 ? port_problems(config) : std::vector<std::string>();
+  if (code != 1) return code;
+  if (!first_start.good_fault().empty()) print_problem("", "the last good proxy.lines: " + first_start.good_fault());
+  const std::vector<std::string> problems = port_problems(config, first_start);
   for (const std::string& problem : problems) print_problem("", adapted(problem));
   return problems.empty() ? code : kExitUnavailable;
 }
@@ -71,8 +75,7 @@ int run_role(CommandContext& context, bool replaces) {
     return fail_with(Error{config::kExitUsage, "--replace applies only to shoal proxy"});
   }
   if (replaces) {
-    if (const auto safe = check_replacement(loaded.config, reload != nullptr); !safe.ok())
-      return fail_with(safe.error());
+    if (const auto safe = check_replacement(loaded, reload != nullptr); !safe.ok()) return fail_with(safe.error());
   }
   if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;
   reactor::relay_remote_output();

@@ -407,7 +407,7 @@ void Keeper::died_starting(Instant now, KeeperOutbox& out) {
     misses_wanted_ = kBackgroundMisses;
     return;
   }
-  if (came_up_) return proxy_died(now, out);
+  if (came_up_ || std::exchange(has_fallback_, false)) return proxy_died(now, out);
   note(Note::Kind::kProxyFailedAtStart, now - proxy_began_, status_, out);
   finish(status_ > 0 ? status_ : kExitSoftware, out);
 }

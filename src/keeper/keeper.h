@@ -23,7 +23,8 @@
 //   Gone
 //
 // The very first start of HAProxy is the operator's trial: what fails there (cannot be executed, a configuration error,
-// goes into the background) ends us with its status, before the sidecar has joined anything. Later ones are retried.
+// goes into the background) ends us with its status, before the sidecar has joined anything. Later ones are retried,
+// and so is the first if the caller has another configuration to fall back to.
 //
 // With a template, a reload goes to the sidecar first, which renders and checks the file and then replies. Without a
 // reply in time HAProxy reloads the file as it is. The request stands until some sidecar has replied.
@@ -202,6 +203,8 @@ class Keeper final {
   /// The process that was started or adopted has ended.
   void on_proxy_exit(Instant now, ChildExit exit, KeeperOutbox& out);
   void on_sidecar_exit(Instant now, ChildExit exit, KeeperOutbox& out);
+  /// Allows one more attempt if the very first start fails. Call this before on_proxy_exit.
+  void allow_another_start() { has_fallback_ = true; }
   /// SIGTERM, SIGINT, SIGUSR1; `fast`: SIGQUIT.
   void on_stop_signal(Instant now, bool fast, KeeperOutbox& out);
   /// Handles SIGALRM, by which the next shoal asks for our place. A stop of HAProxy that has begun is seen through,
@@ -350,6 +353,7 @@ class Keeper final {
   bool is_unreachable_ = false;  // The last look's silence was Looked::kUnreachable.
   bool came_up_ = false;        // A HAProxy has been good once: nothing ends us any more but a stop.
   bool in_background_ = false;  // The one that was started last has ended with 0.
+  bool has_fallback_ = false;
   bool reload_later_ = false;
   bool is_render_owed_ = false;
   bool finished_ = false;

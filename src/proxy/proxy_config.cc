@@ -11,6 +11,7 @@
 #include "haproxy/advice/shipped_rules.h"
 #include "haproxy/words.h"
 #include "proxy/auth_rules.h"
+#include "proxy/closed_backends.h"
 #include "proxy/config_lines.h"
 #include "proxy/detours.h"
 #include "proxy/error_pages.h"
@@ -178,6 +179,7 @@ class ConfigText : private ConfigLines {
       line({"httpclient.ssl.verify none   # Unused. Remove this line in a copy."});
     }
     line({haproxy::kSteeringLine, " int(0)"});
+    if (!options_.is_for_editing) line({lines_mark_line(lines_)});
     user_lines(lines_for(lines_, "global"));
   }
 
@@ -494,6 +496,7 @@ Files::Files(const std::string& directory)
     : config(directory + "/haproxy.cfg"),
       config_template(directory + "/haproxy.cfg.template"),
       good_lines(directory + "/lines.json"),
+      failed_lines(directory + "/lines.failed"),
       hold_script(directory + "/hold.lua"),
       challenge_script(directory + "/challenge.lua"),
       routes_script(directory + "/routes.lua"),
@@ -515,7 +518,8 @@ Files::Files(const std::string& directory)
       lock(directory + "/lock"),
       closed_mark(directory + "/gossip-closed"),
       start_mark(directory + "/catching-up"),
-      peers(directory + "/peers") {
+      peers(directory + "/peers"),
+      https_sources(directory + "/https-sources") {
   const auto add_page = [&](std::string_view name) {
     pages.emplace(name, std::string(directory).append("/page-").append(name).append(".html"));
   };

@@ -21,7 +21,8 @@ struct Files {
 
   std::string config;
   std::string config_template;
-  std::string good_lines;  // This file saves the last version of the user's `Lines` that HAProxy accepted.
+  std::string good_lines;    // This file saves the last version of the user's `Lines` with which HAProxy has served.
+  std::string failed_lines;  // This file exists if HAProxy has failed with newer `Lines` that had passed every check.
   std::string hold_script;
   std::string challenge_script;
   std::string routes_script;
@@ -49,6 +50,7 @@ struct Files {
   // While this empty file exists, a HAProxy process that starts makes all requests wait (app/proxy/cold_start.h).
   std::string start_mark;
   std::string peers;
+  std::string https_sources;  // This file names the settings that gave the last `shoal proxy` its certificates.
 };
 
 /// Holds the user's custom haproxy.cfg lines. The key says where they go: "global", "defaults", "frontend", "backend"

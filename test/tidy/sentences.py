@@ -28,8 +28,10 @@ MAY_MATCH = {
     "status/shares/share_report.cc": "reads the options of HAProxy's servers",
     # Parsers of formats whose keywords have several words.
     "app/doctor/patch_inputs.cc": "parses haproxy.cfg",
+    "app/proxy/haproxy/https_sources.cc": "parses the template that a released version has written",
     "config/runtime_socket.cc": "parses a `stats socket` line",
     "config/words.cc": "parses a value according to its setting's unit",
+    "proxy/listeners.cc": "parses haproxy.cfg",
     "route/route_map.cc": "parses the header and footer of the map file",
     "status/haproxy_file/file_log.cc": "parses haproxy.cfg",
     "trust/ledger.cc": "parses the header and footer of the file of tokens",

@@ -10,7 +10,9 @@
 #include "app/haproxy/pool_file.h"
 #include "app/haproxy/refusing_servers.h"
 #include "base/packed.h"
+#include "base/words.h"
 #include "config/server_options.h"
+#include "haproxy/config/config_check.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/process/process.h"
 #include "reactor/system.h"
@@ -121,7 +123,9 @@ void ConfigWriter::reply_to_parent(int signal) const {
 
 std::string_view ConfigWriter::template_fault() const {
   const ConfigSync::Faults& faults = sync_->faults();
-  return faults.of_template.empty() ? faults.of_disk : faults.of_template;
+  if (!faults.of_template.empty()) return faults.of_template;
+  // A proxy rewrites its template even if nothing has changed, and must not reload a file that HAProxy now refuses.
+  return faults.of_disk.empty() && config_.proxy.is_on ? faults.of_last_good : faults.of_disk;
 }
 
 void ConfigWriter::on_config_read(const LocatedConfig& config) {
@@ -214,8 +218,10 @@ void ConfigWriter::on_staged(const Result<void>& staged) {
 }
 
 bool ConfigWriter::read_changed_files() {
+  const bool precedes_load = reread_ == Reread::kRequested || prepared_;
   if (reread_ == Reread::kRequested) {
     reread_ = Reread::kRendering;
+    left_out_.clear();
     template_mark_.reset();
     sync_->reset_backoff(loop_.now());
   }
@@ -237,7 +243,16 @@ bool ConfigWriter::read_changed_files() {
     if (text.ok()) read_default_servers(text.value());
     sync_->on_template_read(loop_.now(), text);
   }
+  if (precedes_load && config_.proxy.is_on && do_servers_name_files()) sync_->check_again();
   return true;
+}
+
+/// Returns true if the `server` lines depend on other files, so that even an unchanged file may have become invalid.
+bool ConfigWriter::do_servers_name_files() const {
+  return std::any_of(sync_->file_servers().begin(), sync_->file_servers().end(), [this](const auto& server) {
+    const std::string_view options = options_of(server.pool.view());
+    return options.find("-file ") != std::string_view::npos || options.find("crt ") != std::string_view::npos;
+  });
 }
 
 /// Implements haproxy.inherit_default_server by dropping each of shoal's default server options that `default-server`
@@ -253,7 +268,11 @@ void ConfigWriter::on_checked(const reactor::ProcessResult& answer) {
   auto result = answer.succeeded() ? ConfigSync::Check::kPassed : ConfigSync::Check::kRefused;
   if (answer.is_missing()) result = ConfigSync::Check::kNoProgram;
   const std::string reason = check_.reason_of(answer, staged_.name(), sync_->rendered());
-  if (sync_->on_checked(loop_.now(), result, reason)) {
+  if (result == ConfigSync::Check::kRefused && leave_out_refused_servers(answer, reason)) {
+    sync_->withdraw(loop_.now());
+    staged_.drop();
+    if (sync_->begin(loop_.now(), wanted_servers())) return stage();
+  } else if (sync_->on_checked(loop_.now(), result, reason)) {
     return replacing_.start_with_output([this]() -> Result<std::string> {
       if (const Result<void> replaced = staged_.take_place(kLastGood); !replaced.ok()) return replaced.error();
       Packer mark;
@@ -264,6 +283,31 @@ void ConfigWriter::on_checked(const reactor::ProcessResult& answer) {
   staged_.drop();
   compare();
   flush();
+}
+
+/// Keeps the server options of one backend, such as a `ca-file` that is missing, from blocking the file for all
+/// services of a proxy. Returns true if HAProxy has refused the servers of a backend that loses nothing by their
+/// absence.
+bool ConfigWriter::leave_out_refused_servers(const reactor::ProcessResult& answer, const std::string& reason) {
+  if (!config_.proxy.is_on) return false;
+  const std::string& text = sync_->rendered().text;
+  const std::string_view line = haproxy::line_named_in(answer.output, staged_.name(), text);
+  const std::string backend = haproxy::backend_around(text, line);
+  std::string_view words = line;
+  if (backend.empty() || take_word(words) != "server" || !take_word(words).starts_with(haproxy_.server_prefix)) {
+    return false;
+  }
+  if (core_ != nullptr && core_->session(0).nobody_since() == kNever) {
+    for (const sidecar::Server& server : core_->instance(0).table().rows()) {
+      const bool is_ours = server.used && !server.adoption.is_foreign() && server.backend.view() == backend;
+      if (is_ours && server.observed().present) return false;
+    }
+  }
+  if (logged_left_out_.insert(backend).second) {
+    log_.error("HAProxy refuses the servers of a backend; its configuration file is written without them",
+               {{"backend", backend}, {"reason", reason}, {"fix", "correct their server_options, then send SIGHUP"}});
+  }
+  return left_out_.insert(backend).second;
 }
 
 void ConfigWriter::on_replaced(const Result<void>& replaced) {
@@ -344,6 +388,12 @@ std::string ConfigWriter::why_without_shares(std::string_view backend) const {
 }
 
 std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
+  std::vector<haproxy::FileServer> servers = known_servers();
+  std::erase_if(servers, [this](const haproxy::FileServer& server) { return left_out_.contains(server.pool.view()); });
+  return servers;
+}
+
+std::vector<haproxy::FileServer> ConfigWriter::known_servers() {
   if (core_ != nullptr) return sidecar::file_servers(loop_.now(), *core_, sync_->file_servers());
   // Before HAProxy's first start, trust a file that shoal wrote, even if it lists no servers. Use the state file only
   // if there is no such file.

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -82,10 +83,12 @@ class ConfigWriter {
   void on_timer();
   /// Returns false if the write must be postponed because a file system hangs.
   [[nodiscard]] bool read_changed_files();
+  [[nodiscard]] bool do_servers_name_files() const;
   void stage();
   void on_staged(const Result<void>& staged);
   void read_default_servers(const std::string& template_text);
   void on_checked(const reactor::ProcessResult& answer);
+  [[nodiscard]] bool leave_out_refused_servers(const reactor::ProcessResult& answer, const std::string& reason);
   void on_replaced(const Result<void>& replaced);
   void compare();
   void flush();
@@ -94,6 +97,7 @@ class ConfigWriter {
   void handle(const sidecar::ConfigSync::Event& event);
   void advise() const;
   [[nodiscard]] std::vector<haproxy::FileServer> wanted_servers();
+  [[nodiscard]] std::vector<haproxy::FileServer> known_servers();
   [[nodiscard]] std::vector<haproxy::FileServer> last_pool() const;
   [[nodiscard]] std::string_view options_of(std::string_view pool) const;
 
@@ -119,6 +123,8 @@ class ConfigWriter {
   std::optional<reactor::FileMark> template_mark_, file_mark_;
   // Holds, per backend, shoal's default server options minus those that `default-server` sets.
   haproxy::OptionsByBackend reduced_options_;
+  // The file has no servers for the backends in the first set. The second has those that were left out at any time.
+  std::set<std::string, std::less<>> left_out_, logged_left_out_;
   std::uint64_t seen_changes_ = 0;
   std::uint64_t rendered_shares_ = 0;  // This is the value of ShareRules::changes() when the file was last rendered.
   std::uint64_t seen_shares_ = 0;      // This is the value of ShareRules::changes() at the last poll.

@@ -23,6 +23,11 @@ struct HaproxyProgram {
   bool has_tls = true;
 };
 
+/// Returns the path of the socket of HAProxy's master under `shoal proxy`.
+[[nodiscard]] inline std::string master_socket_of(const config::Config& config) {
+  return config.proxy.dir + "/master.sock";
+}
+
 /// `haproxy -c` was measured at 0.8 s for 10,000 servers. The rest of this timeout allows for slow DNS lookups of
 /// server names.
 inline constexpr Duration kToolTimeout = 30s;

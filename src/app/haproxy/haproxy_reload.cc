@@ -60,11 +60,12 @@ void HaproxyReload::poll() {
   if (loop_.now() >= reloader_.next_deadline()) {
     for (std::size_t i = 0; i < core_.proxies(); ++i) reloader_.observe_master(i, master_state(i));
   }
-  reloader_.on_deadline(loop_.now());
+  const auto may_act = [this] { return !is_held_ || reloader_.is_loading(); };
+  if (may_act()) reloader_.on_deadline(loop_.now());
   for (auto effects = reloader_.take_effects(); !effects.empty(); effects = reloader_.take_effects()) {
     for (const haproxy::Reloader::Effect& effect : effects) carry_out(effect);
   }
-  timer_.at(reloader_.next_deadline());
+  timer_.at(may_act() ? reloader_.next_deadline() : kNever);
 }
 
 void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {

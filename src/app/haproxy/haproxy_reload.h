@@ -30,6 +30,8 @@ class HaproxyReload {
   /// A reload is postponed while too many old HAProxy processes are still draining. This call limits the delay: the
   /// reload proceeds once one of those processes has been draining for `age`.
   void set_old_process_patience(Duration age) { patience_ = age; }
+  /// While this is set, HAProxy is not asked to reload, because its file is known to fail.
+  void hold_back(bool is_held) { is_held_ = is_held; }
   /// Call this after each iteration of the event loop.
   void poll();
 
@@ -51,6 +53,7 @@ class HaproxyReload {
   std::vector<std::unique_ptr<HaproxyRequest>> masters_;
   reactor::Timer timer_;
   std::optional<Duration> patience_;
+  bool is_held_ = false;
 };
 
 }  // namespace shoal::app

@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "app/keeper/proxy_lock.h"
+#include "app/haproxy/haproxy_program.h"
 #include "reactor/net/tcp_table.h"
 #include "reactor/process/process_info.h"
 

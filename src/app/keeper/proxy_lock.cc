@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "app/haproxy/haproxy_look.h"
+#include "app/haproxy/haproxy_program.h"
 #include "base/words.h"
 #include "reactor/fs/directory.h"
 #include "reactor/process/process.h"

@@ -14,10 +14,6 @@ namespace shoal::app {
 /// releases have no handler and are killed by the signal, which has the same effect.
 inline constexpr int kMakeWaySignal = SIGALRM;
 
-[[nodiscard]] inline std::string master_socket_of(const config::Config& config) {
-  return config.proxy.dir + "/master.sock";
-}
-
 /// Opens and locks the file `path`. If another proxy holds the lock, blocks for a few seconds in case the holder exits.
 /// Sends kMakeWaySignal to the holder if `replaces` is true, or if the holder is already stopping and only waiting for
 /// its last requests. Fails with EWOULDBLOCK if the lock is not released in time.

@@ -88,11 +88,7 @@ class SupervisedApp {
       drive([this](Instant now) { keeper_.start(now, out_); });
     } else {
       // HAProxy is not started without its file, nor with one that an older template made.
-      config_writer_ = std::make_unique<ConfigWriter>(loop_, config_, log_);
-      config_writer_->prepare([this] {
-        loop_.post([this] { config_writer_.reset(); });  // From now on it is the sidecar's.
-        drive([this](Instant now) { keeper_.start(now, out_); });
-      });
+      write_config([this] { drive([this](Instant now) { keeper_.start(now, out_); }); });
     }
     loop_.run();
     reactor::ignore_signals(kSupervisedSignals);
@@ -102,6 +98,20 @@ class SupervisedApp {
   }
 
  private:
+  void write_config(const std::function<void()>& then) {
+    config_writer_ = std::make_unique<ConfigWriter>(loop_, config_, log_);
+    config_writer_->prepare([this, then] {
+      loop_.post([this] { config_writer_.reset(); });  // From now on it is the sidecar's.
+      then();
+    });
+  }
+
+  /// Returns true while the HAProxy that this process has started first is not up yet.
+  [[nodiscard]] bool is_first_start() const {
+    return is_cold_start_ && keeper_.proxy() == keeper::Keeper::ProxyState::kStarting &&
+           keeper_.sidecar() == keeper::Keeper::SidecarState::kHeld;
+  }
+
   void on_signal(int signal, pid_t sender) {
     if (signal == kReplyReload || signal == kReplyNoReload) {
       if (sidecar_.pid() == 0 || sender != sidecar_.pid()) return;
@@ -127,6 +137,12 @@ class SupervisedApp {
 
   void on_proxy_exit(int status) {
     haproxy_stderr_.flush();  // HAProxy's last words belong above the line that reports its end.
+    if (status != 0 && is_first_start() && cold_start_.fall_back()) {
+      log_.error("HAProxy does not start with proxy.lines; it is started with the last good ones",
+                 {{"fix", "correct what HAProxy's lines above name, then send SIGHUP"}});
+      is_template_new_ = true;
+      keeper_.allow_another_start();
+    }
     drive([&](Instant now) { keeper_.on_proxy_exit(now, {status}, out_); });
   }
 
@@ -161,6 +177,7 @@ class SupervisedApp {
         } else if (proxy_.pid() != 0) {
           looked = keeper::Looked::kOurs;
           check_lead(pid);
+          if (is_first_start()) cold_start_.on_up();
         } else if (keeper_.would_adopt() && proxy_.adopt(pid)) {
           looked = keeper::Looked::kOurs;
         }
@@ -249,7 +266,8 @@ class SupervisedApp {
 
   void carry_out(const keeper::KeeperEffect& effect) {
     if (std::holds_alternative<keeper::Look>(effect)) {
-      look_.start();
+      // A look precedes each start, and nothing else is due until it is answered.
+      std::exchange(is_template_new_, false) ? write_config([this] { look_.start(); }) : look_.start();
     } else if (std::holds_alternative<keeper::StartProxy>(effect)) {
       start_proxy();
     } else if (std::holds_alternative<keeper::StartSidecar>(effect)) {
@@ -344,6 +362,7 @@ class SupervisedApp {
   bool leaves_proxy_ = false;    // HAProxy is to outlive this process.
   bool is_cold_start_ = false;   // This process has started HAProxy before any sidecar.
   bool has_sidecar_failed_ = false;
+  bool is_template_new_ = false;
   int failed_start_code_ = 0;
   int exit_code_ = kExitOk;
 };

@@ -10,10 +10,12 @@
 
 namespace shoal::app {
 
-/// These functions are set only for `shoal proxy`; see app/proxy/cold_start.h.
+/// These functions are set only for `shoal proxy`; see app/proxy/cold_start.h and app/proxy/haproxy/first_start.h.
 struct ColdStartHooks {
   std::function<void()> begin{};
   std::function<bool()> is_pending{};
+  std::function<bool()> fall_back{};  // This returns true if it has changed the template after a failed first start.
+  std::function<void()> on_up{};
 };
 
 /// Runs until asked to stop. Gives the exit code. `arguments`: our own, without the program's name.

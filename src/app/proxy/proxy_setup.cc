@@ -2,19 +2,22 @@
 
 #include <cerrno>
 
+#include "app/common/haproxy_request.h"
 #include "app/common/process.h"
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/certificates/acme/acme_dir.h"
 #include "app/proxy/certificates/certificate_store.h"
 #include "app/proxy/certificates/local_authority.h"
 #include "app/proxy/haproxy/damaged_files.h"
-#include "app/proxy/haproxy/lines_check.h"
+#include "app/proxy/haproxy/https_sources.h"
+#include "app/proxy/haproxy/port_check.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "app/proxy/haproxy/proxy_inputs.h"
 #include "app/proxy/haproxy/withheld_variables.h"
 #include "config/exit_codes.h"
 #include "config/proxy.h"
 #include "haproxy/versions.h"
+#include "proxy/auth_rules.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
@@ -35,24 +38,43 @@ std::string full_path(const std::string& path) {
       path.starts_with('/') ? path : reactor::real_path(".") + "/" + path.substr(path.starts_with("./") ? 2 : 0));
 }
 
+bool is_disk_full(const Error& error) { return error.code == ENOSPC || error.code == EDQUOT; }
+
 Error directory_error(const Error& error, std::string_view setting) {
-  return {kExitUnavailable,
-          error.message + "; set " + std::string(setting) + " to a directory that this user can write"};
+  return {kExitUnavailable, error.message + (is_disk_full(error) ? "; make room, or set " : "; set ") +
+                                std::string(setting) + " to a directory that this user can write"};
+}
+
+/// Turns the result of a write into that of the start. A full disk is no error if HAProxy can use the files of the last
+/// start. The sidecar then reports the disk, and writes the files when there is room.
+Result<void> unless_disk_is_full(const proxy::Files& files, const Result<void>& saved) {
+  if (saved.ok() || (is_disk_full(saved.error()) && reactor::owner_of(files.config))) return {};
+  return directory_error(saved.error(), "proxy.dir");
 }
 
 std::string fault_of_lines(const config::Config& config, const route::Routes& routes, const proxy::Inputs& inputs) {
   if (config.proxy.lines.empty()) return {};
+  const std::string fault =
+      search_lines(config,
+                   {.wanted = config.proxy.lines, .routed = wanted_backends(config, {}, routes), .inputs = inputs})
+          .fault;
+  return fault.empty() ? fault : "proxy.lines: " + fault;
+}
+
+/// Returns the master of the HAProxy that runs in proxy.dir, 0 if none runs, or nullopt if this user cannot tell.
+std::optional<pid_t> running_master(const config::Config& config) {
+  const config::RuntimeSocket socket{.text = master_socket_of(config), .name = master_socket_of(config), .place = {}};
   reactor::Loop loop;
-  const reactor::Reaper reaper(loop);
-  LinesCheck check(loop, config);
-  std::string out;
-  check.start(config.proxy.lines, wanted_backends(config, config.proxy.lines, routes), inputs,
-              [&](const std::string& fault) {
-                out = fault;
-                loop.stop();
-              });
+  std::optional<pid_t> out;
+  HaproxyRequest request(loop, socket, {.line = "quit\n", .timeout = 1s}, [&](HaproxyRequest::Reply& reply) {
+    const int code = reply.connect_error ? reply.connect_error->code : 0;
+    if (code == ENOENT || code == ECONNREFUSED) out = 0;
+    if (reply.listener.value_or(0) > 0) out = reply.listener;
+    loop.stop();
+  });
+  request.start();
   loop.run();
-  return out.empty() ? out : "proxy.lines: " + out;
+  return out;
 }
 
 Result<void> check_lego(const config::Config& config) {
@@ -80,11 +102,10 @@ Result<void> make_proxy_directories(const config::Config& config) {
   const std::string parent = config.proxy.dir.substr(0, config.proxy.dir.rfind('/'));
   if (!parent.empty()) static_cast<void>(reactor::make_directories(parent, 0755));
   Result<void> made = reactor::make_directories(files.copies, kPrivateDirectory);
-  if (made.ok()) made = save_scripts(files);
   for (const std::string& file : {files.route_map, files.https_map, files.crt_list}) {
     if (made.ok() && !reactor::owner_of(file)) made = update_file(file, "", kPublicFile);
   }
-  return made.ok() ? made : directory_error(made.error(), "proxy.dir");
+  return made.ok() ? unless_disk_is_full(files, save_scripts(files)) : directory_error(made.error(), "proxy.dir");
 }
 
 Result<void> prepare_certificates(const config::Config& config) {
@@ -116,8 +137,8 @@ Result<void> prepare_certificates(const config::Config& config) {
   CertificateStore store(loop, config, nullptr, [&loop] { loop.stop(); });
   store.start(true);
   loop.run();
-  const Result<void> saved = save_certificate_list(proxy::Files(config.proxy.dir), *store.list());
-  return saved.ok() ? saved : directory_error(saved.error(), "proxy.dir");
+  const proxy::Files files(config.proxy.dir);
+  return unless_disk_is_full(files, save_certificate_list(files, *store.list()));
 }
 
 /// Returns true if the previous proxy in proxy.dir had custom haproxy.cfg lines (proxy.lines) and `config` has none.
@@ -179,7 +200,8 @@ Result<void> find_haproxy(config::Config& config) {
 }
 
 Result<void> prepare_proxy(const config::Config& config,
-                           const std::function<Result<void>(const std::string& path)>& take_lock) {
+                           const std::function<Result<void>(const std::string& path)>& take_lock,
+                           FirstStart& first_start) {
   const proxy::Files files(config.proxy.dir);
   if (Result<void> found = check_lego(config); !found.ok()) return found;
   if (const Result<void> possible = LocalAuthority::check(config); !possible.ok()) {
@@ -192,6 +214,8 @@ Result<void> prepare_proxy(const config::Config& config,
                                        "; give each its own proxy.dir, and share acme.dir, or take its place with "
                                        "--replace, as the same user and in the same container"};
   }
+  // On a full disk, the room of this unused backup lets the files below be replaced one after the other.
+  reactor::remove_file(files.config + ".last");
   discard_damaged_files(files, ProcessLog(config.log).log());
   withhold_what_haproxy_lacks(config);
   route::Router router;
@@ -206,26 +230,23 @@ Result<void> prepare_proxy(const config::Config& config,
                {"fix", "if that is a mistake, start the proxy with -c and its settings file"}});
   }
   const route::Routes routes = router.in_force();
-  // If HAProxy rejects proxy.lines, start with the last lines that worked. The sidecar reports the error later.
   const proxy::Inputs inputs = read_proxy_inputs(config.proxy).inputs;
-  const std::string fault = fault_of_lines(config, routes, inputs);
-  const std::optional<proxy::Lines> lines = fault.empty() ? config.proxy.lines : last_good_lines(files);
-  if (!lines) return Error{config::kExitBadSettings, fault};
+  if (Result<void> chosen = first_start.choose(routes, inputs); !chosen.ok()) return chosen;
   if (Result<void> prepared = prepare_certificates(config); !prepared.ok()) return prepared;
-  proxy::ConfigOptions options = config_options(config, inputs);
-  options.default_certificate = saved_default_certificate(files);
-  const std::string text = proxy::config_template(options, *lines, wanted_backends(config, *lines, routes));
+  // Outdated routes or users could admit the wrong requests, so these two files must be written.
   Result<void> saved = update_file(
       files.route_map, route::map_file_text(map_entries_for(router.rules(), routes), router.table(), router.demands()),
       kPublicFile);
-  if (saved.ok()) saved = update_file(files.good_lines, proxy::to_json(*lines), kPrivateFile);
-  if (saved.ok()) saved = save_side_files(options);
-  if (saved.ok()) saved = update_file(files.config_template, text, kPrivateFile);
+  if (saved.ok()) saved = update_file(files.logins_map, proxy::logins_map_text(inputs.auth), kPrivateFile);
+  if (!saved.ok()) return directory_error(saved.error(), "proxy.dir");
+  saved = first_start.write_template();
   if (saved.ok()) saved = update_closed_mark(files, config.gossip);
-  return saved.ok() ? saved : directory_error(saved.error(), "proxy.dir");
+  if (saved.ok()) saved = save_https_sources(config);
+  return unless_disk_is_full(files, saved);
 }
 
-Result<void> check_replacement(const config::Config& config, bool has_settings_file) {
+Result<void> check_replacement(const config::Loaded& loaded, bool has_settings_file) {
+  const config::Config& config = loaded.config;
   if (!has_settings_file && drops_all_lines(config)) {
     return Error{
         config::kExitBadSettings,
@@ -236,12 +257,15 @@ Result<void> check_replacement(const config::Config& config, bool has_settings_f
                  "--replace would open gossip to other machines without a key; give the last proxy's --local or gossip "
                  "key, or stop that proxy and start this one without --replace"};
   }
-  return {};
+  return check_https_stays(loaded, has_settings_file);
 }
 
-std::vector<std::string> port_problems(const config::Config& config) {
+std::vector<std::string> port_problems(const config::Config& config, const FirstStart& first_start) {
   std::vector<std::string> out = {why_no_port(config.proxy.http, "--proxy-http"),
                                   why_no_port(config.proxy.https, "--proxy-https")};
+  if (const std::string fault = first_start.port_fault(); !fault.empty()) {
+    out.push_back("proxy.lines: " + fault + "; make that address available, or change the line");
+  }
   std::erase(out, "");
   return out;
 }
@@ -280,6 +304,11 @@ void check_proxy(config::Loaded& loaded) {
   static_cast<void>(load_routes(config, router));
   if (std::string fault = fault_of_lines(config, router.in_force(), read.inputs); !fault.empty()) {
     loaded.errors.push_back({{}, "proxy.lines", std::move(fault)});
+  } else if (const std::optional<pid_t> master = config.proxy.lines.empty() ? std::nullopt : running_master(config)) {
+    // This is only a warning, because the settings may be meant for another host.
+    if (const std::string port = check_ports(config, config.proxy.lines, *master).of_lines; !port.empty()) {
+      loaded.warnings.push_back({{}, "proxy.lines", "proxy.lines: " + port + ", so HAProxy cannot load them here"});
+    }
   }
 }
 

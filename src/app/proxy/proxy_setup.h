@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "app/proxy/haproxy/first_start.h"
 #include "base/result.h"
 #include "config/load.h"
 
@@ -19,17 +20,20 @@ void name_proxy_files(config::Loaded& loaded);
 // prepare_proxy(), check_replacement(), port_problems() and proxy_config_text() require that name_proxy_files() and
 // find_haproxy() have run.
 /// Calls `take_lock` with the path of the lock file in proxy.dir. Then writes the files that HAProxy needs for its
-/// first start: the route map, the certificates and the template of haproxy.cfg.
+/// first start: the route map, the certificates and the template of haproxy.cfg. On a full disk, the files of the
+/// last start are used, provided that their routes and users are current.
 [[nodiscard]] Result<void> prepare_proxy(const config::Config& config,
-                                         const std::function<Result<void>(const std::string& path)>& take_lock);
+                                         const std::function<Result<void>(const std::string& path)>& take_lock,
+                                         FirstStart& first_start);
 /// Checks that replacing a running proxy (--replace) loses no protection by accident. Returns an error if:
-///   - the old proxy had custom haproxy.cfg lines, and the new proxy has none and no settings file (-c); or
+///   - the old proxy had custom haproxy.cfg lines, and the new proxy has none and no settings file (-c);
+///   - the old proxy served HTTPS, and the new proxy would lose the port or certificates by omission; or
 ///   - the old proxy kept strangers out of gossip, such as with --local or a key, and the new proxy would not.
-[[nodiscard]] Result<void> check_replacement(const config::Config& config, bool has_settings_file);
+[[nodiscard]] Result<void> check_replacement(const config::Loaded& loaded, bool has_settings_file);
 /// Returns a message, with the flag to change, for each of the proxy's ports that cannot be bound. Call this only after
 /// HAProxy has failed. Before that, the test can mislead: HAProxy may have a capability that shoal lacks, or may
 /// already be listening on the ports.
-[[nodiscard]] std::vector<std::string> port_problems(const config::Config& config);
+[[nodiscard]] std::vector<std::string> port_problems(const config::Config& config, const FirstStart& first_start);
 /// Returns the generated haproxy.cfg for --print. If proxy.dir is not set up yet, this also tries to create the files
 /// that the text refers to.
 [[nodiscard]] Result<std::string> proxy_config_text(const config::Config& config);

@@ -80,19 +80,16 @@ const char* ReloadReporter::follow(admin::ReloadReport& report) {
 
 const char* ReloadReporter::follow_proxy(const ProxyReloads& reloads, admin::ReloadReport& report) const {
   if (reloads.is_preparing_for_hangup()) return "HAProxy's new configuration to be checked and loaded";
-  const bool is_unwritten = !reloads.file_fault().empty();
-  if (!is_unwritten && reloads.reloader().is_busy()) return kAwaitsHaproxy;
-  if (!reloads.lines_fault().empty()) {
-    report.faults.push_back("proxy.lines are not in force: " + reloads.lines_fault() + "; correct them");
-  }
+  if (reloads.awaits_outcome()) return kAwaitsHaproxy;
+  for (std::string& fault : reloads.lines_faults()) report.faults.push_back(std::move(fault));
   for (const InputFault& fault : reloads.input_faults()) {
     report.faults.push_back(fault.setting + ": " + fault.text + " (meanwhile, " + fault.effect + ")");
   }
-  if (is_unwritten) {
+  if (!reloads.file_fault().empty()) {
     report.faults.push_back(config_.haproxy.config_file + " is not written: " + std::string(reloads.file_fault()) +
                             "; `shoal doctor` shows the fix");
-  } else if (!reloads.fault().empty()) {
-    report.faults.push_back(failed_reload(reloads.fault()));
+  } else if (!reloads.reload_fault().empty()) {
+    report.faults.push_back(failed_reload(reloads.reload_fault()));
   }
   return nullptr;
 }

@@ -7,6 +7,7 @@
 
 #include "base/words.h"
 #include "haproxy/config/config_source.h"
+#include "haproxy/config/config_template.h"
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {
@@ -47,6 +48,19 @@ std::string_view line_named_in(std::string_view output, const std::string& file,
   std::string_view line;
   for (; number > 0 && !text.empty(); --number) line = take_until(text, '\n');
   return line;
+}
+
+bool follow_backends(std::string_view line, std::string_view& backend) {
+  const std::string_view keyword = take_word(line);
+  if (!begins_section(keyword)) return false;
+  backend = keyword == "backend" ? take_word(line, " \t\r\"'#") : std::string_view();
+  return true;
+}
+
+std::string backend_around(std::string_view text, std::string_view line) {
+  std::string_view backend;
+  while (!line.empty() && !text.empty() && text.data() <= line.data()) follow_backends(take_until(text, '\n'), backend);
+  return std::string(backend);
 }
 
 std::vector<std::string> warnings_and_alerts(const std::string& output) {

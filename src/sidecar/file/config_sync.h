@@ -86,6 +86,13 @@ class ConfigSync {
   /// Returns true if the caller should rename the temporary file into place.
   [[nodiscard]] bool on_checked(Instant now, Check result, const std::string& reason);
   void on_written(Instant now);
+  /// Has the file checked and written at the next `begin`, even if its text stays the same.
+  void check_again() { file_hash_ = 0; }
+  /// Drops the write that is under way without blaming anything, so that `begin` can be called with other servers.
+  void withdraw(Instant now) {
+    writing_ = Source::kNone;
+    due_ = now;
+  }
   void on_write_failed(Instant now, const std::string& reason);
 
   [[nodiscard]] std::vector<Event> take_events() { return std::exchange(events_, {}); }

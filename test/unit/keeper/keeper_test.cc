@@ -177,6 +177,16 @@ TEST_CASE("the very first start that fails ends us with HAProxy's status and not
   }
 }
 
+TEST_CASE("a first start that fails is tried once more if there is a fallback") {
+  Trace t;
+  t.start().looked(Looked::kNobody).proxy_started();
+  t.keeper.allow_another_start();
+  t.proxy_exited(1);
+  CHECK(t.take() == "look, haproxy, retire");
+  t.next().looked(Looked::kNobody).proxy_started().proxy_exited(1);
+  CHECK(t.take() == "look, haproxy, exit 1");
+}
+
 TEST_CASE("later starts that fail are tried again, with back-off") {
   Trace t;
   t.up().proxy_exited(139);

@@ -44,7 +44,11 @@ CertificatePublisher::CertificatePublisher(reactor::Loop& loop, const config::Co
       files_(config.proxy.dir),
       publisher_(loop, config.haproxy, files_.crt_list,
                  {[this] { return std::make_shared<const Snapshot>(files_, store_.list()); }, std::move(on_published),
-                  [this] { reloads_.ensure_reload(); }, [this] { return reloads_.expects_reload(); }}) {}
+                  [this] { reloads_.ensure_reload(); }, [this] { return reloads_.expects_reload(); }}) {
+  reloads_.on_lost_lists([this] {
+    if (store_.list() != nullptr) publisher_.invalidate();
+  });
+}
 
 void CertificatePublisher::invalidate() {
   reloads_.set_certificates(store_.list());

@@ -68,7 +68,7 @@ void discard_damaged_files(const proxy::Files& files, Log& log) {
   discard_unknown_map(files, log);
   discard_damaged_copies(files, log);
   if (reactor::read_file(files.good_lines, kStateFileSizeMax).ok() && !last_good_lines(files)) {
-    warn_of_damaged_file(log, files.good_lines, "the last proxy.lines that HAProxy accepted");
+    warn_of_damaged_file(log, files.good_lines, "the last proxy.lines with which HAProxy has served");
   }
   // The first start takes its servers from haproxy.cfg, where the remains of an address could pass for another one.
   const Result<std::string> config = reactor::read_file(files.config, kStateFileSizeMax);

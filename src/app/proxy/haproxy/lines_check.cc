@@ -31,15 +31,17 @@ void LinesCheck::start(const proxy::Lines& lines, const proxy::Backends& backend
   const auto on_answer = [this, path, text = std::move(text),
                           withheld = proxy::withheld_variable_fault(lines, withheld_variables()),
                           done = std::move(done)](const reactor::ProcessResult& answer) {
-    if (!withheld.empty()) return done(withheld);
+    if (!withheld.empty()) return done({withheld});
     const auto parsed = haproxy::ConfigTemplate::parse(text, config_.haproxy.server_prefix);
-    if (answer.timed_out) return done("`haproxy -c` timed out");
-    if (answer.status == 0) return done(parsed.ok() ? "" : "the configuration " + parsed.error().message);
+    if (answer.timed_out) return done({.text = "`haproxy -c` timed out", .may_pass = true});
+    if (answer.is_missing()) return done({.text = "`haproxy -c` cannot be run: " + answer.output, .may_pass = true});
+    if (answer.status == 0) return done({parsed.ok() ? "" : "the configuration " + parsed.error().message});
     const std::string alerts =
         files_.with_real_names(haproxy::summarize_alerts(answer.output, path, "haproxy.cfg", {}));
     const std::string_view line = config::trimmed(haproxy::line_named_in(answer.output, path, text));
-    done("HAProxy refuses " + (line.empty() ? "them" : config::in_quotes(line)) + ": " +
-         (alerts.empty() ? answer.output.substr(0, answer.output.find('\n')) : alerts));
+    done({"HAProxy refuses " + (line.empty() ? "them" : config::in_quotes(line)) + ": " +
+              (alerts.empty() ? answer.output.substr(0, answer.output.find('\n')) : alerts),
+          haproxy::backend_around(text, line)});
   };
   start_config_check(command_, {.program = config_.haproxy.command.front(), .files = {path}}, on_answer);
 }

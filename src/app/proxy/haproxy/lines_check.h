@@ -13,10 +13,15 @@
 
 namespace shoal::app {
 
+struct LinesFault {
+  std::string text{};     // This is empty if the lines are valid.
+  std::string backend{};  // This is set if HAProxy's first complaint is about a line of this backend.
+  bool may_pass = false;  // If true, the fault does not lie in the lines.
+};
+
 class LinesCheck {
  public:
-  /// Receives an error message, or an empty string if the lines are valid.
-  using Done = std::function<void(const std::string& fault)>;
+  using Done = std::function<void(const LinesFault& fault)>;
 
   LinesCheck(reactor::Loop& loop, const config::Config& config) : config_(config), command_(loop) {}
 

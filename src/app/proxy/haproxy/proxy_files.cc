@@ -8,6 +8,7 @@
 
 #include "app/haproxy/haproxy_program.h"
 #include "base/hash.h"
+#include "base/words.h"
 #include "certificates/certificate_list.h"
 #include "proxy/route_rules.h"
 #include "reactor/fs/directory.h"
@@ -138,6 +139,23 @@ Result<std::size_t> load_routes(const config::Config& config, route::Router& rou
 std::optional<proxy::Lines> last_good_lines(const proxy::Files& files) {
   const Result<std::string> text = reactor::read_file(files.good_lines, kStateFileSizeMax);
   return text.ok() ? proxy::lines_from_json(text.value()) : std::nullopt;
+}
+
+std::optional<FailedLines> failed_lines(const proxy::Files& files) {
+  const Result<std::string> text = reactor::read_file(files.failed_lines, kStateFileSizeMax);
+  if (!text.ok() || !text.value().ends_with('\n') || text.value().find('\0') != std::string::npos) return std::nullopt;
+  std::string_view rest = text.value();
+  const FailedLines failed{std::string(take_until(rest, '\n')), std::string(take_until(rest, '\n'))};
+  return failed.reason.empty() ? std::nullopt : std::optional(failed);
+}
+
+Result<void> save_lines(const proxy::Files& files, const std::optional<proxy::Lines>& good,
+                        const std::optional<FailedLines>& failed) {
+  if (!failed) reactor::remove_file(files.failed_lines);
+  Result<void> saved = good ? update_file(files.good_lines, proxy::to_json(*good), kPrivateFile) : Result<void>();
+  if (saved.ok() && failed)
+    saved = update_file(files.failed_lines, failed->mark + "\n" + failed->reason + "\n", kPrivateFile);
+  return saved;
 }
 
 }  // namespace shoal::app

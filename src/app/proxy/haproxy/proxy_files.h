@@ -52,8 +52,19 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 /// damaged lines that were skipped.
 [[nodiscard]] Result<std::size_t> load_routes(const config::Config& config, route::Router& router);
 void warn_of_damaged_routes(Log& log, const config::Config& config, std::size_t count);
-/// Returns the last value of proxy.lines (the user's custom HAProxy lines) that HAProxy accepted, or nullopt if no
-/// saved value can be read.
+/// Returns the last value of proxy.lines (the user's custom HAProxy lines) with which HAProxy has served, or nullopt if
+/// no saved value can be read. Older releases saved a value as soon as it had passed `haproxy -c`.
 [[nodiscard]] std::optional<proxy::Lines> last_good_lines(const proxy::Files& files);
+
+/// Describes a value of proxy.lines that has passed every check, and with which HAProxy has then failed.
+struct FailedLines {
+  std::string mark;  // See proxy::lines_mark().
+  std::string reason;
+};
+inline constexpr std::string_view kExitsWithLines = "HAProxy exits when it starts with them; its log lines say why";
+[[nodiscard]] std::optional<FailedLines> failed_lines(const proxy::Files& files);
+/// Saves the last good lines unless `good` is nullopt, and saves or removes the record of failed lines.
+[[nodiscard]] Result<void> save_lines(const proxy::Files& files, const std::optional<proxy::Lines>& good,
+                                      const std::optional<FailedLines>& failed);
 
 }  // namespace shoal::app

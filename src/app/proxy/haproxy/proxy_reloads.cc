@@ -3,10 +3,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "app/common/render_reply.h"
 #include "app/proxy/certificates/certificate_store.h"
+#include "app/proxy/haproxy/port_check.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/hash.h"
 #include "reactor/fs/directory.h"
@@ -34,12 +36,28 @@ constexpr Duration kAnnounceWait = 250ms;
 // A reload is postponed while too many old HAProxy processes are draining. The wait ends once one of them has been
 // draining for this long, because that process probably holds WebSockets and will not exit soon.
 constexpr Duration kOldProcessPatience = 10s;
+// The parent process restarts a HAProxy that has exited at once. If it is still gone after kFirstRepairWait, something
+// that it needs is missing. Looking for that runs `haproxy -c`, so it is repeated only every kRepairInterval.
+constexpr Duration kFirstRepairWait = 500ms;
+constexpr Duration kRepairInterval = 5s;
+// A write waits this long for lost lists, which other jobs write within milliseconds unless the disk fails.
+constexpr Duration kLostListsWait = 2s;
 
 /// Removes the crt-list of a former default certificate, unless HAProxy would still need it to load haproxy.cfg.
 void remove_unused_default_list(const proxy::Files& files) {
   if (!reactor::owner_of(files.default_list)) return;
   const Result<std::string> text = reactor::read_file(files.config, kStateFileSizeMax);
   if (text.ok() && text.value().find(files.default_list) == std::string::npos) reactor::remove_file(files.default_list);
+}
+
+/// HAProxy's master creates its socket in proxy.dir anew at each reload. If it cannot, as on a read-only disk, it exits
+/// together with the processes that serve.
+Result<void> check_files_can_be_made(const proxy::Files& files) {
+  const std::string path = files.lock + ".probe";
+  reactor::remove_file(path);
+  Result<void> made = reactor::AppendFile().open(path, kPrivateFile);
+  reactor::remove_file(path);
+  return made;
 }
 
 }  // namespace
@@ -53,14 +71,14 @@ ProxyReloads::ProxyReloads(reactor::Loop& loop, const config::Config& config, Lo
       writer_(writer),
       files_(config.proxy.dir),
       rng_(reactor::entropy_u64()),
-      lines_check_(loop, config),
+      haproxy_(loop, config, core),
+      trial_(loop, config, log, haproxy_, [this](bool needs_reload) { on_lines_chosen(needs_reload); }),
       writing_(loop, [this](const Result<void>& written) { on_written(written); }),
       session_(loop),
       reload_(loop, config.haproxy, log, core),
       timer_(loop, [] {}),
-      lines_(last_good_lines(files_).value_or(proxy::Lines())),
+      repair_timer_(loop, [] {}),
       read_(read_proxy_inputs(config.proxy)),
-      must_check_lines_(lines_ != config.proxy.lines),
       compare_at_(loop.now() + 1s) {
   writing_.set_path(files_.config_template);
   reload_.set_old_process_patience(kOldProcessPatience);
@@ -72,43 +90,52 @@ ProxyReloads::ProxyReloads(reactor::Loop& loop, const config::Config& config, Lo
 
 void ProxyReloads::set_routes(const route::Routes& routes) {
   routed_ = wanted_backends(config_, {}, routes);
-  backends_ = wanted_backends(config_, lines_, routes);
+  backends_ = wanted_backends(config_, lines(), routes);
   must_write_ = must_write_ ||
                 !std::includes(written_backends_.begin(), written_backends_.end(), backends_.begin(), backends_.end());
 }
 
 void ProxyReloads::on_hangup() {
-  must_check_lines_ = is_reply_owed_ = true;
+  is_reply_owed_ = is_signal_owed_ = true;
+  trial_.on_hangup();
+  port_fault_.clear();
   // A user who was removed must lose access even if proxy.lines turn out to be wrong.
   const proxy::Inputs before = std::exchange(read_, read_proxy_inputs(config_.proxy)).inputs;
   is_forced_ = is_forced_ || before != read_.inputs;
-  backends_.merge(wanted_backends(config_, lines_, {}));
+  backends_.merge(wanted_backends(config_, lines(), {}));
   disk_retry_.reset();
   reload_.reloader().reset_backoff(loop_.now());
 }
 
 void ProxyReloads::close() {
-  lines_check_.stop();
+  trial_.close();
+  haproxy_.close();
   session_.close();
   timer_.stop();
+  repair_timer_.stop();
 }
 
 void ProxyReloads::poll() {
   const Instant now = loop_.now();
   reload_.poll();
+  follow_trial();
+  // A reload that fails can take longer than the parent's patience, after which the parent would reload too.
+  if (is_loading() && std::exchange(is_signal_owed_, false)) writer_.reply_to_parent(kReplyNoReload);
   if (is_loading() || routed_.empty()) return;
   if (stage_ == Stage::kRendering && !writer_.is_rereading()) reload_if_needed();
   if (stage_ != Stage::kIdle) return;
   reload_if_adopted();
-  if (must_check_lines_) return check_lines();
+  repair_if_gone();
+  if (trial_.choose(routed_, read_.inputs)) return;
   is_forced_ = is_forced_ || has_other_default();
   if (must_write_ || is_forced_) {
     const Instant due = std::max(write_at_, disk_retry_.not_before());
-    if (now >= due) return write_template();
+    if (now >= due) return awaits_lost_lists() ? timer_.at(now + 20ms) : write_template();
     timer_.at(due);
-    if (disk_fault_.empty()) return;
+    if (disk_fault_.empty() && port_fault_.empty()) return;
   }
-  if (std::exchange(is_reply_owed_, false)) writer_.reply_to_parent(kReplyNoReload);
+  is_reply_owed_ = false;
+  if (std::exchange(is_signal_owed_, false)) writer_.reply_to_parent(kReplyNoReload);
   if (has_checked_origin_ && now >= compare_at_) compare();
 }
 
@@ -140,40 +167,80 @@ bool ProxyReloads::has_other_default() const {
   return certificates_ != nullptr && certificates_->default_file() != written_default_;
 }
 
-void ProxyReloads::check_lines() {
-  stage_ = Stage::kCheckingLines;
-  must_check_lines_ = false;
-  proxy::Backends backends = wanted_backends(config_, config_.proxy.lines, {});
-  backends.insert(routed_.begin(), routed_.end());
-  lines_check_.start(config_.proxy.lines, backends, read_.inputs,
-                     [this, lines = config_.proxy.lines, backends](const std::string& fault) {
-                       stage_ = Stage::kIdle;
-                       lines_fault_ = fault;
-                       if (!fault.empty()) {
-                         return log_.error("proxy.lines are refused; the last good ones stay",
-                                           {{"reason", fault}, {"fix", "correct them, then send SIGHUP"}});
-                       }
-                       lines_ = lines;
-                       backends_.insert(backends.begin(), backends.end());
-                       is_forced_ = true;
-                     });
+void ProxyReloads::follow_trial() {
+  haproxy_.poll();
+  if (is_loading() && (haproxy_.is_gone() || haproxy_.has_reload_failed())) {
+    reload_.reloader().on_request_failed(
+        loop_.now(), 0,
+        haproxy_.is_gone() ? "HAProxy has exited" : "its new process has failed; its log lines say why");
+    reload_.poll();
+  }
+  const bool is_in_file = written_mark_ == trial_.mark() && stage_ != Stage::kWriting && stage_ != Stage::kRendering &&
+                          file_fault().empty();
+  const bool is_reload_over = stage_ == Stage::kIdle && !is_forced_ && !reload_.reloader().is_busy();
+  trial_.poll({is_in_file, is_reload_over ? reload_.reloader().failure(0) : std::string_view()});
+  reload_.hold_back(is_read_only_ || (trial_.has_failed() && !is_in_file) || !trial_.obstacle().empty());
+}
+
+void ProxyReloads::on_lines_chosen(bool needs_reload) {
+  backends_.merge(wanted_backends(config_, lines(), {}));
+  must_write_ = must_write_ || written_mark_ != trial_.mark();
+  is_forced_ = is_forced_ || needs_reload;
+  // The back-off was meant for the lines that have failed.
+  if (needs_reload && trial_.has_failed()) reload_.reloader().reset_backoff(loop_.now());
+  timer_.at(loop_.now());
+}
+
+/// While HAProxy cannot start, chooses the lines anew, and writes the proxy's own files again.
+void ProxyReloads::repair_if_gone() {
+  if (!haproxy_.is_gone()) {
+    repair_at_ = kNever;
+    return;
+  }
+  repair_at_ = earlier(repair_at_, loop_.now() + kFirstRepairWait);
+  if (loop_.now() >= repair_at_) {
+    repair_at_ = loop_.now() + kRepairInterval;
+    read_ = read_proxy_inputs(config_.proxy);
+    trial_.review();
+    must_write_ = must_restore_ = true;
+  }
+  repair_timer_.at(repair_at_);
+}
+
+/// Has the owners of HAProxy's maps and lists write them again if one is missing. Returns true while that goes on.
+bool ProxyReloads::awaits_lost_lists() {
+  const bool has_all =
+      reactor::owner_of(files_.route_map) &&
+      (!config_.proxy.https || (reactor::owner_of(files_.crt_list) && reactor::owner_of(files_.https_map)));
+  if (has_all || loop_.now() >= lists_due_at_) {
+    lists_due_at_ = kNever;
+    if (!reactor::owner_of(files_.good_lines)) trial_.save_again();
+    return false;
+  }
+  if (lists_due_at_ == kNever) {
+    lists_due_at_ = loop_.now() + kLostListsWait;
+    for (const auto& save : list_savers_) save();
+  }
+  return true;
 }
 
 void ProxyReloads::write_template() {
   if (certificates_ != nullptr) written_default_ = certificates_->default_file();
   proxy::ConfigOptions options = config_options(config_, read_.inputs);
   options.default_certificate = written_default_;
-  const std::string text = proxy::config_template(options, lines_, backends_);
+  const std::string text = proxy::config_template(options, trial_.for_template(), backends_);
+  const bool must_restore = std::exchange(must_restore_, false);
+  written_mark_ = trial_.mark();
   must_write_ = false;
   written_backends_ = backends_;
   const std::uint64_t hash = hash64(as_bytes(text));
-  if (std::exchange(written_hash_, hash) == hash && !is_forced_) return timer_.at(loop_.now());
+  if (std::exchange(written_hash_, hash) == hash && !is_forced_ && !must_restore) return timer_.at(loop_.now());
   write_at_ = std::max(write_at_, loop_.now() - (kReloadBurst - 1) * kReloadInterval) + kReloadInterval;
   stage_ = Stage::kWriting;
   writing_.start([&] {
-    Result<void> saved = update_file(files_.good_lines, proxy::to_json(lines_), kPrivateFile);
     // Restore the Lua scripts in case they were deleted.
-    if (saved.ok()) saved = save_scripts(files_);
+    Result<void> saved = save_scripts(files_);
+    if (saved.ok()) saved = check_files_can_be_made(files_);
     if (saved.ok()) saved = save_side_files(options);
     if (saved.ok() && certificates_ != nullptr) saved = prepare_certificates_for_reload(files_, *certificates_);
     if (saved.ok()) saved = update_file(files_.config_template, text, kPrivateFile);
@@ -184,6 +251,7 @@ void ProxyReloads::write_template() {
 
 void ProxyReloads::on_written(const Result<void>& written) {
   disk_fault_ = written.ok() ? "" : written.error().message;
+  is_read_only_ = !written.ok() && written.error().code == EROFS;
   stage_ = written.ok() ? Stage::kRendering : Stage::kIdle;
   if (written.ok()) {
     disk_retry_.reset();
@@ -197,7 +265,17 @@ void ProxyReloads::on_written(const Result<void>& written) {
 void ProxyReloads::reload_if_needed() {
   stage_ = Stage::kIdle;
   // After a template error, ConfigWriter logs and retries by itself, and compare() later triggers the skipped reload.
-  if ((!std::exchange(is_forced_, false) && has_all_backends()) || !writer_.template_fault().empty()) return;
+  if ((!std::exchange(is_forced_, false) && (haproxy_.is_gone() || has_all_backends())) ||
+      !writer_.template_fault().empty())
+    return;
+  if (!trial_.obstacle().empty()) return;  // LinesTrial asks for a reload when the obstacle is gone.
+  // The settings of a restarted shoal may have other ports than the HAProxy that it has adopted.
+  port_fault_ = may_be_outdated() && haproxy_.is_up() ? check_ports(config_, {}, haproxy_.master()).of_proxy : "";
+  if (!port_fault_.empty()) {
+    is_forced_ = true;
+    write_at_ = loop_.now() + kRepairInterval;
+    return;
+  }
   stage_ = Stage::kMarking;
   // Mark the running process as replaced, so that it forwards its last requests to the new process. Reload even if
   // marking fails, because the old process then simply routes those requests itself.
@@ -231,7 +309,19 @@ bool ProxyReloads::has_all_backends() const {
 }
 
 std::string_view ProxyReloads::fault() const {
-  return file_fault().empty() ? reload_.reloader().failure(0) : file_fault();
+  if (!file_fault().empty()) return file_fault();
+  return trial_.obstacle().empty() ? reload_fault() : trial_.obstacle();
+}
+
+std::string_view ProxyReloads::reload_fault() const {
+  return port_fault_.empty() ? reload_.reloader().failure(0) : port_fault_;
+}
+
+bool ProxyReloads::awaits_outcome() const {
+  if (trial_.is_busy()) return true;
+  if (!file_fault().empty() || !port_fault_.empty() || !trial_.obstacle().empty()) return false;
+  const bool is_falling_back = trial_.has_failed() && (is_forced_ || stage_ != Stage::kIdle);
+  return reload_.reloader().is_busy() || trial_.is_on_trial() || is_falling_back;
 }
 
 std::string_view ProxyReloads::file_fault() const {
@@ -240,9 +330,12 @@ std::string_view ProxyReloads::file_fault() const {
 
 void ProxyReloads::add_blockers(admin::Blockers& out) const {
   constexpr std::string_view kNoNewService = "no new service gets a backend";
-  if (!lines_fault_.empty()) {
-    add_blocker(out, admin::kCauseTemplate, "proxy.lines", "proxy.lines are not in effect: " + lines_fault_,
-                "the last good ones stay", "correct them, then send SIGHUP", false);
+  trial_.add_blockers(out);
+  if (!port_fault_.empty()) {
+    add_blocker(out, admin::kCauseReload, files_.config, "HAProxy is not reloaded: " + port_fault_,
+                "HAProxy keeps its old ports and settings, and no new service gets a backend",
+                "make that address available, or restart the proxy with another", false)
+        .logged = admin::Blocker::Logged::kNothing;
   }
   for (const InputFault& fault : read_.faults) {
     add_blocker(out, admin::kCauseTemplate, fault.setting, fault.text, fault.effect, "correct it, then send SIGHUP",

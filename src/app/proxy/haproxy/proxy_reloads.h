@@ -1,7 +1,7 @@
 // ProxyReloads regenerates the proxy's haproxy.cfg template and reloads HAProxy when a backend is added, or when the
 // default certificate or the user's custom configuration (proxy.lines) changes. An update has these steps:
 //
-//   1. Validate proxy.lines, if they may have changed.
+//   1. Have LinesTrial choose between proxy.lines and the last good lines, if either may have changed.
 //   2. Write the template.
 //   3. Have ConfigWriter generate and validate haproxy.cfg.
 //   4. Mark the running HAProxy process as replaced, so that it will forward its last requests to the new process.
@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,7 +21,7 @@
 #include "app/haproxy/config_writer.h"
 #include "app/haproxy/haproxy_reload.h"
 #include "app/proxy/haproxy/cli_session.h"
-#include "app/proxy/haproxy/lines_check.h"
+#include "app/proxy/haproxy/lines_trial.h"
 #include "app/proxy/haproxy/proxy_inputs.h"
 #include "base/retry_state.h"
 #include "certificates/certificate_list.h"
@@ -40,6 +41,8 @@ class ProxyReloads {
   /// Handles SIGHUP: reads the users and error pages again, validates proxy.lines, and reloads HAProxy. Then signals
   /// the parent process, which supervises HAProxy, that it need not reload HAProxy itself.
   void on_hangup();
+  /// Registers the owner of the route map or of the lists of certificates, which must save them when `save` is called.
+  void on_lost_lists(std::function<void()> save) { list_savers_.push_back(std::move(save)); }
   /// Forces a reload, for a change to HAProxy's files that cannot be applied through the runtime socket.
   void request_reload() { is_forced_ = true; }
   /// Is like request_reload(), but does nothing if HAProxy is about to be told to reload anyway.
@@ -56,18 +59,24 @@ class ProxyReloads {
   /// Returns true if HAProxy may still run with the configuration of an earlier shoal process, for example after
   /// --replace. Such an HAProxy may not pass ACME challenges to the sidecar, so orders should wait.
   [[nodiscard]] bool may_be_outdated() const;
-  /// Returns the latest value of proxy.lines that passed `haproxy -c`.
-  [[nodiscard]] const proxy::Lines& lines() const { return lines_; }
+  /// Returns the value of proxy.lines that HAProxy has, or is about to get.
+  [[nodiscard]] const proxy::Lines& lines() const { return trial_.lines(); }
   [[nodiscard]] const proxy::Inputs& inputs() const { return read_.inputs; }
   /// Returns true if the running HAProxy process has loaded the current value of lines().
-  [[nodiscard]] bool has_loaded_lines() const { return !is_reload_due() && !is_forced_ && fault().empty(); }
+  [[nodiscard]] bool has_loaded_lines() const {
+    return !is_reload_due() && !is_forced_ && fault().empty() && !trial_.is_on_trial();
+  }
   /// Returns true if the backend belongs in HAProxy's configuration, even if HAProxy has not loaded it yet.
   [[nodiscard]] bool wants(std::string_view backend) const { return backends_.contains(backend); }
   /// Returns the error that keeps new backends from reaching HAProxy, or an empty string.
   [[nodiscard]] std::string_view fault() const;
   /// Is like fault(), but leaves out a failed reload.
   [[nodiscard]] std::string_view file_fault() const;
-  [[nodiscard]] const std::string& lines_fault() const { return lines_fault_; }
+  [[nodiscard]] std::vector<std::string> lines_faults() const { return trial_.faults(); }
+  /// Is like fault(), but has only a reload that has failed or lacks its port.
+  [[nodiscard]] std::string_view reload_fault() const;
+  /// Returns true until a reload has succeeded or failed, and until the last good lines are back after a failure.
+  [[nodiscard]] bool awaits_outcome() const;
   [[nodiscard]] const std::vector<InputFault>& input_faults() const { return read_.faults; }
   /// Returns true until the faults and reloader() describe the settings of the latest SIGHUP.
   [[nodiscard]] bool is_preparing_for_hangup() const { return is_reply_owed_; }
@@ -75,10 +84,13 @@ class ProxyReloads {
   void add_blockers(admin::Blockers& out) const;
 
  private:
-  enum class Stage : std::uint8_t { kIdle, kCheckingLines, kWriting, kRendering, kMarking };
+  enum class Stage : std::uint8_t { kIdle, kWriting, kRendering, kMarking };
 
   void reload_if_adopted();
-  void check_lines();
+  void follow_trial();
+  void on_lines_chosen(bool needs_reload);
+  void repair_if_gone();
+  [[nodiscard]] bool awaits_lost_lists();
   void write_template();
   void on_written(const Result<void>& written);
   void reload_if_needed();
@@ -93,15 +105,15 @@ class ProxyReloads {
   ConfigWriter& writer_;
   const proxy::Files files_;
   Rng rng_;
-  LinesCheck lines_check_;
+  HaproxyWatch haproxy_;
+  LinesTrial trial_;
   reactor::BackgroundJob writing_;
   CliSession session_;
   HaproxyReload reload_;
   reactor::Timer timer_;  // The timer only wakes the event loop, so that poll() runs.
+  reactor::Timer repair_timer_;
 
   Stage stage_ = Stage::kIdle;
-  proxy::Lines lines_;
-  std::string lines_fault_;
   ReadInputs read_;
   proxy::Backends routed_;    // Holds the backends named by routes, or by settings other than proxy.lines.
   proxy::Backends backends_;  // Holds `routed_` plus the backends named in proxy.lines.
@@ -111,12 +123,19 @@ class ProxyReloads {
       certificates_;             // This is null until the certificates have been read.
   std::string written_default_;  // This is the path of the default certificate in the written template, if any.
   std::uint64_t written_hash_ = 0;
-  bool must_check_lines_ = false;
+  std::string written_mark_;  // This identifies the lines in the written template.
+  std::vector<std::function<void()>> list_savers_;
+  Instant lists_due_at_ = kNever;
+  Instant repair_at_ = kNever;
+  std::string port_fault_;
+  bool must_restore_ = false;  // If true, the files that the template names are written even if it is unchanged.
+  bool is_signal_owed_ = false;
   bool must_write_ = false;
   bool is_forced_ = false;
   bool is_reply_owed_ = false;
   RetryState disk_retry_;
   std::string disk_fault_;
+  bool is_read_only_ = false;
   Instant write_at_ = Instant::min();
   Instant compare_at_{};
   const Instant started_at_ = loop_.now();

@@ -76,6 +76,8 @@ RouteService::RouteService(reactor::Loop& loop, const config::Config& config, Lo
       seen_changes_(router.changes()),
       started_ms_(reactor::wall_clock_ms()) {
   publisher_.invalidate();
+  // poll() then takes the routes for changed, and saves them as soon as they are complete.
+  if (reloads_ != nullptr) reloads_->on_lost_lists([this] { seen_changes_ = UINT64_MAX; });
 }
 
 void RouteService::on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration,

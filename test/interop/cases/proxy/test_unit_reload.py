@@ -85,7 +85,7 @@ def test_a_unit_reload_fails_if_haproxy_cannot_load_its_configuration(scene):
         with open(parent.haproxy.config, "a", encoding="utf-8") as f:
             f.write(section)
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            list(pool.map(lambda shoal: reload(shoal, "HAProxy is not reloaded"), [proxy, parent.shoal]))
+            list(pool.map(reload, [proxy, parent.shoal], ["is in use", "HAProxy is not reloaded"]))
     before = parent.answering()
     reload(parent.shoal)
     check(parent.answering() != before, "the command has returned before HAProxy's reload")

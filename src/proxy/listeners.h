@@ -1,0 +1,25 @@
+// Finds the TCP addresses on which a configuration makes HAProxy listen. `haproxy -c` does not try to bind them.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/endpoint.h"
+#include "haproxy/config/config_reader.h"
+
+namespace shoal::proxy {
+
+struct Listener {
+  Endpoint address;  // The IP address is 0.0.0.0 or :: for all interfaces.
+  bool is_v6_only = false;
+  std::string section;        // This is the section's first line, such as "frontend metrics".
+  bool is_generated = false;  // This is true for proxy.http and proxy.https, and false for the user's lines.
+};
+
+/// Returns the listeners in the order of their lines. It leaves out those whose conflicts only HAProxy can judge, such
+/// as a host name, a range of ports, or an address that is tied to an interface.
+[[nodiscard]] std::vector<Listener> listeners_of(const haproxy::Configuration& config);
+/// Returns true if the kernel lets only one of the two listen.
+[[nodiscard]] bool exclude_each_other(const Listener& one, const Listener& other);
+
+}  // namespace shoal::proxy

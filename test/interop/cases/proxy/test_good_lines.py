@@ -1,0 +1,188 @@
+"""Tests the proxy with proxy.lines that need something from the host which is missing, at first or later on."""
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+
+from rig import check, free_port, hold_true, http_get, own_network, own_tmpfs, released, test, wait_until
+from rig.cli import doctor
+from rig.cli.commands import said
+from rig.proxy.client import RoutedLoad
+from rig.proxy.proxy import routed_task, serving_task
+from rig.proxy.restarts import start_beside
+from rig.proxy.surroundings import APP, GOOD, NEW, Site, exporter
+from rig.unit_reload import rewrite
+
+NOT_IN_EFFECT = "proxy.lines are not in effect"
+
+
+def own_hosts_file(scene):
+    """Gives the test an /etc/hosts of its own as the only source of names, and returns that file."""
+    own_network()
+    os.mkdir(scene.path("etc"))
+    own_tmpfs(scene.path("etc"))
+    subprocess.run(["umount", scene.path("etc")], check=True)
+    for name, text in ("hosts", "127.0.0.1 localhost\n"), ("nsswitch.conf", "passwd: files\nhosts: files\n"):
+        pathlib.Path(scene.path(f"etc/{name}")).write_text(text, encoding="ascii")
+        subprocess.run(["mount", "--bind", scene.path(f"etc/{name}"), f"/etc/{name}"], check=True)
+    return pathlib.Path(scene.path("etc/hosts"))
+
+
+def check_falls_back(site, lines, reason, is_lossless=True):
+    """Checks that lines which cannot work leave the good ones in force, at a reload and at a boot."""
+    load = RoutedLoad([site.client], {APP: "web"}, threads=2) if is_lossless else None
+    site.write_lines(lines)
+    site.reload(NOT_IN_EFFECT, reason)
+    check(site.lines_in_force() == "good", f"{lines} are in force in part")
+    if load:
+        load.finish()
+    site.boot()
+    check(site.lines_in_force() == "good" and site.saved_lines() == {"frontend": GOOD}, f"{lines} count as good")
+    doctor.wait_for(site.proxy, f"{NOT_IN_EFFECT}.*{reason}")
+
+
+@test(seconds=240)
+def test_lines_with_a_taken_port_disturb_no_client_and_wait_for_the_port(scene):
+    site, port = Site(scene), free_port()
+    lines = {"sections": exporter(f"127.0.0.1:{port}")}
+    with socket.create_server(("127.0.0.1", port)):
+        check_falls_back(site, lines, f"127.0.0.1:{port} of `frontend metrics` is in use")
+        code, out, errors = said("config", "check", "-c", site.proxy.config)
+        check(code == 0 and f"{port} of `frontend metrics` is in use" in out + errors, f"{code}: {out}{errors}")
+        serving_task(scene, site.proxy, "new", "new.test")
+        serving_task(scene, site.proxy, "staff", "staff.test", route_option=["allow=10.0.0.0/8"])
+        site.client.expect({"new.test": "new", "staff.test": 403})
+    wait_until(lambda: site.lines_in_force() == "new", 90, "the lines to apply once the port is free", every=0.2)
+    site.wait_no_finding("proxy.lines")
+    wait_until(lambda: site.saved_lines()["frontend"] == NEW, 10, "the lines to count as good")
+    # The port is now HAProxy's own, which is no obstacle.
+    check("in use" not in "".join(said("config", "check", "-c", site.proxy.config)[1:]), "HAProxy's port is reported")
+    site.reload()
+    check(http_get(port, "/metrics")[0] == 200, "the exporter does not answer")
+    site.proxy.kill()
+    with socket.create_server(("127.0.0.1", port)):
+        site.check_no_start(69, f"{port} of `frontend metrics` is in use")
+
+
+@test(seconds=240)
+def test_a_boot_with_lines_that_have_never_served_falls_back(scene):
+    site = Site(scene)
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        site.write_lines({"sections": exporter(f"127.0.0.1:{taken.getsockname()[1]}")})
+        site.boot()
+        check(site.lines_in_force() == "good", "the lines are in force in part")
+        doctor.wait_for(site.proxy, NOT_IN_EFFECT)
+    site.boot()
+    worker = site.proxy.haproxy_pid()
+    check(site.lines_in_force() == "new" and site.saved_lines()["frontend"] == NEW, "the lines have not become good")
+    hold_true(lambda: site.proxy.haproxy_pid() == worker, 2, "a good start needs no reload")
+
+
+@test(seconds=400)
+def test_lines_whose_needs_are_seen_to_be_missing_fall_back_without_a_failed_request(scene):
+    own_hosts_file(scene)
+    site = Site(scene)
+    for lines, reason in (
+            ({"sections": exporter("192.0.2.1:8405")}, "is not an address of this host"),
+            ({"sections": exporter("127.0.0.1:81")}, "CAP_NET_BIND_SERVICE"),
+            ({"sections": exporter(f":{site.proxy.http_port}")}, "is also bound in `frontend shoal_www`"),
+            ({"backend": f"http-request deny if {{ src -f {scene.path('absent')} }}"}, "absent"),
+            ({"sections": "backend legacy\nserver old legacy.test:8080"}, "legacy.test")):
+        check_falls_back(site, lines, reason)
+
+
+@test(seconds=400)
+def test_lines_that_fail_only_in_haproxy_fall_back_and_are_not_tried_again(scene):
+    site = Site(scene)
+    for lines in ({"sections": exporter(f"unix@{scene.path('absent')}/socket")}, {"global": "maxconn 100000000"},
+                  {"global": f"chroot {scene.path('absent')}"}):
+        check_falls_back(site, lines, "HAProxy", is_lossless=False)
+        worker = site.proxy.haproxy_pid()
+        os.kill(site.proxy.sidecar_pid, signal.SIGKILL)
+        mark = site.proxy.log.mark()
+        site.proxy.log.wait_for("proxy.lines are refused", 60, mark)
+        hold_true(lambda worker=worker: site.proxy.haproxy_pid() == worker, 2, "HAProxy is left alone")
+        check(not site.proxy.log.find("not reloaded and serves as before", mark), f"{lines} have been tried again")
+    site.write_lines({})
+    site.reload()
+    check(site.lines_in_force() == "new" and site.saved_lines() == {"frontend": NEW}, "the correction is not saved")
+    check(not (site.dir / "lines.failed").exists() and "proxy.lines" not in str(doctor.of(site.proxy)), "a trace stays")
+
+
+@test(seconds=400)
+def test_a_backend_that_has_lost_a_file_or_a_name_is_closed_so_that_the_others_start(scene):
+    hosts, blocked = own_hosts_file(scene), pathlib.Path(scene.path("blocked"))
+    known_hosts = hosts.read_text(encoding="ascii")
+
+    def provide():
+        hosts.write_text(known_hosts + "127.0.0.1 legacy.test\n", encoding="ascii")
+        blocked.write_text("/private\n", encoding="ascii")
+
+    provide()
+    legacy = "backend legacy\nhttp-request return status 202\nserver old legacy.test:8080"
+    site = Site(scene, {"sections": legacy}, {
+        "proxy": {"routes": ["old.test legacy"]},
+        'haproxy.backend."shop.test"': {"lines": f"http-request deny if {{ path -f {blocked} }}"}})
+    serving_task(scene, site.proxy, "shop", "shop.test")
+    as_usual = {APP: "web", "shop.test": "shop", "shop.test/private": 403, "old.test": 202}
+    for event in site.crash, site.boot:
+        blocked.unlink()
+        hosts.write_text(known_hosts, encoding="ascii")
+        site.reload("cannot load the last good proxy.lines")
+        site.client.expect(as_usual)
+        event()
+        check(site.lines_in_force() == "good", "the other lines are lost")
+        site.client.expect({"shop.test": 503, "shop.test/private": 503, "old.test": 503})
+        doctor.wait_for(site.proxy, "backend shop.test is closed.*blocked")
+        doctor.wait_for(site.proxy, "backend legacy is closed.*legacy.test")
+        serving_task(scene, site.proxy, event.__name__, f"{event.__name__}.test")
+        site.reload("backend shop.test is closed")
+        provide()
+        site.wait_answer("shop.test", "shop")
+        site.wait_answer("old.test", 202)
+        site.client.expect(as_usual)
+        site.wait_no_finding("closed")
+
+
+@test(seconds=240)
+def test_a_rule_for_all_services_that_has_lost_its_file_is_never_left_out(scene):
+    blocked = pathlib.Path(scene.path("blocked"))
+    blocked.write_text("/private\n", encoding="ascii")
+    site = Site(scene, {"frontend": f"{GOOD}\nhttp-request deny if {{ path -f {blocked} }}"})
+    blocked.rename(scene.path("moved"))
+    site.reload("cannot load the last good proxy.lines", str(blocked))
+    new = routed_task(scene, site.proxy, "new", "new.test")
+    site.proxy.wait_refused(new, str(blocked))
+    site.client.expect({APP: "web", f"{APP}/private": 403})
+    os.rename(scene.path("moved"), blocked)
+    site.proxy.wait_serving(new, timeout=90)
+    site.proxy.kill()
+    blocked.unlink()
+    site.check_no_start(1, f"the last good proxy.lines.*{blocked}")
+
+
+@test(seconds=240)
+def test_lines_that_an_older_release_has_saved_untried_disturb_no_client_after_an_update(scene):
+    site = Site(scene, start=False)
+    released.start(site.proxy, released.program_of("d92c2c1a"))
+    serving_task(scene, site.proxy, "web", APP)
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        site.write_lines({"sections": exporter(f"127.0.0.1:{taken.getsockname()[1]}")})
+        site.proxy.signal(signal.SIGHUP)
+        site.proxy.log.wait_for("cannot bind socket", 60)
+        check("metrics" in str(site.saved_lines()), "the older release has not saved the lines")
+        site.proxy.signal(signal.SIGALRM)
+        site.proxy.wait(20)
+        check(site.lines_in_force() == "good", "HAProxy has the new lines")
+        load = RoutedLoad([site.client], {APP: "web"}, threads=2)
+        start_beside(site.proxy)
+        site.proxy.wait_for_control_socket()
+        doctor.wait_for(site.proxy, "cannot load the last good proxy.lines.*is in use")
+        load.wait(600)
+        load.finish()
+        rewrite(site.proxy)
+        site.reload()
+        site.proxy.stop()
+        site.proxy.start()
+        check(site.lines_in_force() == "good", "the corrected lines are not in force")

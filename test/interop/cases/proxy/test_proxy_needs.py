@@ -1,0 +1,216 @@
+"""Tests the proxy when HAProxy lacks its program, its ports, its files or a disk to write to.
+
+Each need is taken away after a good start, and the proxy then meets a reload, a crash of HAProxy and a boot.
+test_good_lines.py does the same for what the user's own lines need."""
+import contextlib
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+
+from rig import SHOAL, accepts_tcp, check, free_port, own_network, own_tmpfs, released, test, wait_until
+from rig.cli import doctor
+from rig.cli.commands import said
+from rig.proxy.authorities import Authority
+from rig.proxy.client import Client, RoutedLoad
+from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.proxy.restarts import start_beside
+from rig.proxy.surroundings import APP, GOOD, Site
+from rig.unit_reload import rewrite
+
+
+def site_on_own_disk(scene):
+    os.mkdir(scene.path("proxy.state"))
+    own_tmpfs(scene.path("proxy.state"), "-o", "size=1m")
+    return Site(scene)
+
+
+@test(seconds=240)
+def test_the_proxys_own_files_come_back_at_a_reload_a_crash_and_a_boot(scene):
+    authority, folder = Authority(scene), pathlib.Path(scene.path("certificates"))
+    folder.mkdir()
+    (folder / "secure.pem").write_text("".join(authority.issue("secure.test")), encoding="ascii")
+    site = Site(scene, https=True, more={"proxy": {"certificates": str(folder)}})
+    secure = Client(site.proxy.https_port, authority.ca_file)
+    for event in site.reload, site.crash, site.boot:
+        for pattern in "*.lua", "*.map", "*.list", "*.html", "haproxy.cfg*", "lines.json", "loaded/*":
+            for path in site.dir.glob(pattern):
+                path.unlink(missing_ok=True)
+        event()
+        check(site.lines_in_force() == "good", f"the lines are lost at a {event.__name__}")
+        secure.wait_certificate("secure.test")
+        wait_until(lambda: (site.dir / "lines.json").exists(), 20, "the saved lines")
+
+
+@test(seconds=240)
+def test_a_taken_port_of_the_proxy_holds_back_its_reload_and_its_start(scene):
+    site, port = Site(scene), free_port()
+    load = RoutedLoad([site.client], {APP: "web"}, threads=2)
+    with socket.create_server(("127.0.0.1", port)):
+        rewrite(site.proxy, {"proxy": {"http": f"127.0.0.1:{port}"}})
+        start_beside(site.proxy, "--replace").wait(20)
+        site.proxy.wait_for_control_socket()
+        load.wait(400)
+        load.finish()
+        doctor.wait_for(site.proxy, f"{port} of proxy.http is in use")
+        site.reload(f"{port} of proxy.http is in use")
+    site.client = Client(port)
+    check(site.lines_in_force() == "good", "the lines are lost")
+    site.proxy.stop()
+    site.write_lines({})
+    with socket.create_server(("127.0.0.1", site.proxy.http_port)):
+        site.check_no_start(69, "is in use")
+    check(not (site.dir / "lines.failed").exists() and site.saved_lines() == {"frontend": GOOD}, "the lines are judged")
+
+
+@test(seconds=240)
+def test_without_its_program_haproxy_serves_on_and_is_started_when_it_is_back(scene):
+    program = pathlib.Path(scene.path("bin/haproxy"))
+    program.parent.mkdir()
+    own_tmpfs(str(program.parent))
+    shutil.copy(shutil.which("haproxy"), scene.path("haproxy"))
+    shutil.copy(scene.path("haproxy"), program)
+    subprocess.run(["mount", "--bind", "/dev/null", shutil.which("haproxy")], check=True)
+    site = Site(scene, start=False)
+    site.proxy.env = {"PATH": f"{program.parent}:/usr/bin"}
+    site.start()
+    load = RoutedLoad([site.client], {APP: "web"}, threads=2)
+    program.unlink()
+    site.write_lines({})
+    site.reload("`haproxy -c` cannot be run")
+    new = routed_task(scene, site.proxy, "new", "new.test")
+    site.proxy.wait_refused(new, "cannot be run")
+    load.finish()
+    site.crash()
+    site.proxy.log.wait_for("HAProxy cannot be started", 30)
+    shutil.copy(scene.path("haproxy"), program)
+    wait_until(lambda: site.lines_in_force() == "new", 90, "the lines to apply", every=0.2)
+    site.proxy.wait_serving(new)
+    load = RoutedLoad([site.client], {APP: "web"}, threads=2)
+    program.unlink()
+    later = routed_task(scene, site.proxy, "later", "later.test")
+    site.proxy.wait_refused(later, "cannot be reloaded", timeout=60)
+    shutil.copy(scene.path("haproxy"), program)
+    site.proxy.wait_serving(later, timeout=90)
+    load.finish()
+    site.proxy.kill()
+    subprocess.run(["umount", "--lazy", str(program.parent)], check=True)
+    site.check_no_start(127, "install HAProxy")
+
+
+@test(seconds=300)
+def test_on_a_full_disk_haproxy_starts_from_its_last_files(scene):
+    site = site_on_own_disk(scene)
+    filler = site.dir / "filler"
+
+    def fill():
+        (site.dir / "haproxy.cfg.last").unlink(missing_ok=True)
+        with contextlib.suppress(OSError), filler.open("ab", buffering=0) as f:
+            while f.write(bytes(4096)):
+                pass
+
+    wait_until(lambda: b"server shoal-" in (site.dir / "haproxy.cfg").read_bytes(), 30, "the saved server")
+    fill()
+    site.write_lines({})
+    site.reload("No space left")
+    site.crash()
+    check(site.lines_in_force() == "good", "the lines are in force in part")
+    site.proxy.kill()
+    fill()
+    site.proxy.start()
+    check(site.lines_in_force() == "good" and site.saved_lines() == {"frontend": GOOD}, "unwritten lines count as good")
+    doctor.wait_for(site.proxy, "No space left")
+    filler.unlink()
+    wait_until(lambda: site.lines_in_force() == "new", 120, "the lines to apply once there is room", every=0.2)
+    # A route must not be served without the protection that the settings have given it.
+    site.proxy.kill()
+    fill()
+    rewrite(site.proxy, {"proxy": {"routes": [f"{APP} {APP} allow=10.0.0.0/8"]}})
+    site.check_no_start(69, "routes.map.*make room")
+
+
+@test(seconds=300)
+def test_on_a_read_only_disk_haproxy_serves_on_and_a_start_says_why_it_fails(scene):
+    site = site_on_own_disk(scene)
+
+    def remount(mode):
+        # Like a kernel that has met a disk error, a new mount on top does not wait for files that are open for writing.
+        words = [["--bind", site.dir, site.dir], ["-o", "remount,bind,ro", site.dir]]
+        for command in [["mount", *one] for one in words] if mode == "ro" else [["umount", "--lazy", site.dir]]:
+            subprocess.run(command, check=True)
+
+    load = RoutedLoad([site.client], {APP: "web"}, threads=2)
+    remount("ro")
+    site.reload("Read-only")
+    site.write_lines({})
+    site.reload("Read-only")
+    new = routed_task(scene, site.proxy, "new", "new.test")
+    site.proxy.wait_refused(new, "Read-only")
+    code, _, errors = said("-c", site.proxy.config, "--replace")
+    check(code == 69 and "Read-only" in errors and site.proxy.running(), f"--replace has ended with {code}: {errors}")
+    load.finish()
+    site.crash()
+    site.proxy.log.wait_for("HAProxy ended.*\"status\":1,", 30)
+    remount("rw")
+    site.proxy.wait_serving(new, timeout=120)
+    wait_until(lambda: site.lines_in_force() == "new", 90, "the lines to apply", every=0.2)
+    site.proxy.kill()
+    remount("ro")
+    site.check_no_start(69, "Read-only.*proxy.dir")
+    remount("rw")
+
+
+def check_replacement_keeps_https(scene, first_program):
+    own_network()
+    subprocess.run(["sysctl", "-q", "net.ipv4.ip_unprivileged_port_start=0"], check=True)
+    proxy = Proxy(scene, start=False)
+    flags = ["proxy", "--local", "--proxy-dir", proxy.dir, "--control-socket", "off"]
+    first = scene.run("first", [first_program, *flags, "--proxy-ca", "local"], env={"PATH": "/usr/sbin:/usr/bin"})
+    wait_until(lambda: accepts_tcp("127.0.0.1:443"), 60, "port 443")
+
+    def check_refused(*more, says):
+        attempt = scene.run("attempt", [SHOAL, *flags, "--replace", *more], env={"PATH": "/usr/sbin:/usr/bin"})
+        wait_until(lambda: not (attempt.running() and first.running()), 30, "one of the two proxies to exit")
+        check(first.running() and attempt.wait(10) == 78 and attempt.log.find(says),
+              f"--replace is not refused with {says}:\n{attempt.log.tail(3)}")
+
+    check_refused(says="would close the HTTPS port")
+    if first_program == SHOAL:
+        check_refused("--proxy-https", "443", says="would drop certificates.*--proxy-ca")
+    second = scene.run("second", [SHOAL, *flags, "--replace", "--proxy-ca", "local"])
+    check(first.wait(30) == 0 and accepts_tcp("127.0.0.1:443"), "the same flags are refused")
+    second.log.wait_for("HAProxy", 30)
+    scene.run("third", [SHOAL, *flags, "--replace", "--proxy-https", "off"])
+    check(second.wait(30) == 0, "HTTPS cannot be ended on purpose")
+    wait_until(lambda: not accepts_tcp("127.0.0.1:443"), 60, "port 443 to close", every=0.1)
+
+
+@test()
+def test_a_replacement_without_the_flags_for_certificates_is_refused(scene):
+    check_replacement_keeps_https(scene, SHOAL)
+
+
+@test()
+def test_a_replacement_of_an_older_release_without_the_flags_for_certificates_is_refused(scene):
+    check_replacement_keeps_https(scene, released.program_of("d92c2c1a"))
+
+
+@test(seconds=240)
+def test_a_file_that_one_backends_servers_lack_stops_no_other_service(scene):
+    roots, authority = pathlib.Path(scene.path("roots.pem")), Authority(scene)
+    site = Site(scene, more={'haproxy.backend."shop.test"': {"server_options": f"ca-file {roots}"}})
+    shop = routed_task(scene, site.proxy, "shop", "shop.test")
+    site.proxy.wait_refused(shop, str(roots))
+    for event in site.crash, site.boot:
+        serving_task(scene, site.proxy, event.__name__, f"{event.__name__}.test")
+        shutil.copy(authority.ca_file, roots)
+        site.reload()
+        site.proxy.wait_serving(shop)
+        wait_until(lambda: b"server shoal-shop" in (site.dir / "haproxy.cfg").read_bytes(), 30, "the saved server")
+        roots.unlink()
+        site.reload(str(roots))
+        site.client.expect({"shop.test": "shop"})
+        event()
+        check(site.lines_in_force() == "good", "the lines are lost")
+        site.proxy.wait_refused(shop, str(roots))
