@@ -266,7 +266,8 @@ void ConfigWriter::read_default_servers(const std::string& template_text) {
 
 void ConfigWriter::on_checked(const reactor::ProcessResult& answer) {
   auto result = answer.succeeded() ? ConfigSync::Check::kPassed : ConfigSync::Check::kRefused;
-  if (answer.is_missing()) result = ConfigSync::Check::kNoProgram;
+  // A proxy's reload must wait for the program. In HAProxy 3.2, a master that has failed to run it never reloads.
+  if (answer.is_missing() && !config_.proxy.is_on) result = ConfigSync::Check::kNoProgram;
   const std::string reason = check_.reason_of(answer, staged_.name(), sync_->rendered());
   if (result == ConfigSync::Check::kRefused && leave_out_refused_servers(answer, reason)) {
     sync_->withdraw(loop_.now());
