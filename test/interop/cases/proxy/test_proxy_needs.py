@@ -87,6 +87,7 @@ def test_without_its_program_haproxy_serves_on_and_is_started_when_it_is_back(sc
     shutil.copy(scene.path("haproxy"), program)
     wait_until(lambda: site.lines_in_force() == "new", 90, "the lines to apply", every=0.2)
     site.proxy.wait_serving(new)
+    site.reload()  # After this, no reload is under way that has passed its check already.
     load = RoutedLoad([site.client], {APP: "web"}, threads=2)
     program.unlink()
     later = routed_task(scene, site.proxy, "later", "later.test")
