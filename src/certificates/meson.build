@@ -16,6 +16,7 @@ certificates_sources = files(
   'acme/order_book.cc',
   'acme/order_failure.cc',
   'acme/order_planner.cc',
+  'acme/retry_after.cc',
   'acme/wildcard_advice.cc',
   'handshake/chain_verdict.cc',
   'handshake/handshake_book.cc',

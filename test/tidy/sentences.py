@@ -20,6 +20,7 @@ MAY_MATCH = {
     "app/haproxy/haproxy_program.cc": "reads the output of `haproxy -vv`",
     "app/proxy/haproxy/publisher.cc": "reads HAProxy's responses",
     "certificates/acme/lego_output.cc": "reads lego's output",
+    "certificates/acme/retry_after.cc": "reads lego's output",
     "certificates/certificate_intake.cc": "reads HAProxy's responses",
     "config/toml_loader.cc": "reads toml++'s errors",
     "etcd/client.cc": "reads etcd's errors",

@@ -84,7 +84,9 @@ std::vector<std::string> lego_argv(const config::Acme& settings, const LegoAbili
 }
 
 std::vector<std::string> lego_variables(const config::Acme& settings, const LegoAbilities& lego) {
-  std::vector<std::string> out;
+  // With this variable, lego 4.35 and later log for how long they sleep when the authority sends Retry-After. It adds
+  // only the methods and URLs of requests to the output.
+  std::vector<std::string> out = {"LEGO_DEBUG_ACME_HTTP_CLIENT=1"};
   if (!settings.ca_file.empty()) out.push_back("LEGO_CA_CERTIFICATES=" + settings.ca_file);
   if (!settings.eab_kid.empty() && lego.reads_binding_variables) {
     out.insert(out.end(), {"LEGO_EAB_KID=" + settings.eab_kid, "LEGO_EAB_HMAC=" + settings.eab_hmac});

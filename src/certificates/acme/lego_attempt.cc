@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/safe_text.h"
+#include "certificates/acme/retry_after.h"
 
 namespace shoal::certificates {
 namespace {
@@ -15,6 +16,9 @@ constexpr Duration kOrderTimeout = 4min;
 // lego has its own limit for each DNS provider's delay, which for a few providers is an hour. It should get to that
 // limit by itself, because a lego that is killed leaves its DNS record behind.
 constexpr Duration kDnsOrderTimeout = 75min;
+// Once the authority has accepted an order, lego may sleep this long at its request, because a kill would waste the
+// order.
+constexpr Duration kSleepMostDuringOrder = 2min;
 
 }  // namespace
 
@@ -83,6 +87,8 @@ std::optional<LegoEnd> LegoAttempt::early_end(Duration elapsed, std::string_view
   const bool uses_dns = !settings_.dns.empty() && !IpAddress::parse(call_.name);
   if (elapsed >= kOrderTimeout && !(uses_dns && has_placed_order(output))) return LegoEnd::kTimeout;
   if (is_waiting_out_rate_limit(output)) return LegoEnd::kFailure;
+  const std::optional<RequestedWait> wait = requested_wait_in(output);
+  if (wait && (wait->time > kSleepMostDuringOrder || !has_placed_order(output))) return LegoEnd::kFailure;
   return std::nullopt;
 }
 
@@ -93,6 +99,7 @@ void LegoAttempt::on_exit(LegoEnd end, std::string_view output) {
   has_placed_order_ = has_placed_order(output);
   outcome_.is_lost = end == LegoEnd::kSuccess && read.has_ordered;  // on_kept() clears this if it is stored.
   outcome_.retry_at_ms = read.retry_at_ms;
+  outcome_.retry_after = read.retry_after;
   if (read.advice != Advice::kNone) outcome_.advice = read.advice;
 }
 
@@ -117,6 +124,7 @@ LegoAttempt::Action LegoAttempt::on_kept(bool is_issued) {
 }
 
 LegoAttempt::Action LegoAttempt::retry_or_finish() {
+  if (outcome_.retry_after > Duration{}) return Action::kFinish;
   const bool had_stand_in = call_.task == LegoTask::kAsk && !has_account_;
   // An authority that will not replace a certificate may blame the account, itself or the request.
   const Cause cause = outcome_.failure.cause;

@@ -7,6 +7,7 @@
 
 #include "base/safe_text.h"
 #include "base/words.h"
+#include "certificates/acme/retry_after.h"
 
 namespace shoal::certificates {
 namespace {
@@ -107,12 +108,18 @@ std::string unquoted(std::string_view text) {
   return out;
 }
 
+/// Returns true for the line that lego logs before each request, which says nothing about a failure.
+bool announces_request(std::string_view line) {
+  return says(line, " msg=\"performing request\"") || (says(line, " [DEBUG] ") && !says(line, "retrying"));
+}
+
 /// Returns lego's last log entry, without its timestamp. In version 4 an entry can span several lines.
 std::string last_entry(std::string_view output) {
   constexpr std::string_view kTimestamp = "2026/01/02 03:04:05 ";
   std::string entry;
   while (!output.empty()) {
     const std::string_view line = take_until(output, '\n');
+    if (announces_request(line)) continue;
     if (line.starts_with("time=")) {
       entry = unquoted(after_last(line, says(line, " error=\"") ? " error=\"" : " msg=\""));
     } else if (line.size() > kTimestamp.size() && line[4] == '/' && line[13] == ':' && line[19] == ' ') {
@@ -166,6 +173,14 @@ std::string gist_of(std::string_view error) {
   return plain_text(out);
 }
 
+/// Returns the failure of a lego that sleeps because the authority has asked it to.
+OrderFailure failure_during(const RequestedWait& wait, std::string_view output) {
+  if (is_waiting_out_rate_limit(output)) return {Cause::kRateLimit, gist_of(error_in(output))};
+  return {wait.is_rate_limit ? Cause::kRateLimit : Cause::kServerError,
+          std::string("the authority has answered ") + (wait.is_rate_limit ? "429" : "503") + ", and asks to wait " +
+              std::to_string(to_ms(wait.time) / 1000) + " s"};
+}
+
 /// Returns the time in Let's Encrypt's words "retry after 2027-01-05 10:11:12 UTC", or 0.
 std::int64_t retry_time_in(std::string_view error) {
   constexpr std::string_view kMark = "retry after ";
@@ -197,7 +212,13 @@ OrderOutcome read_lego_output(std::string_view output, LegoEnd end) {
                                                                       : Advice::kNone;
   out.has_ordered = has_placed_order(output);
   if (end == LegoEnd::kSuccess) return out;
-  // lego 4.35 and later print nothing while they retry a request that gets no answer, or the status 503.
+  if (const std::optional<RequestedWait> wait = requested_wait_in(output)) {
+    out.failure = failure_during(*wait, output);
+    out.retry_after = wait->time;
+    if (is_waiting_out_rate_limit(output)) out.retry_at_ms = retry_time_in(error_in(output));
+    return out;
+  }
+  // lego 4.35 and later keep retrying a request that gets no answer, or the status 503.
   if (end == LegoEnd::kTimeout && !out.has_ordered) {
     out.failure = {Cause::kUnreachable, "the authority has not answered lego for minutes"};
     return out;

@@ -39,15 +39,16 @@ void read_attempt(JsonReader& json, std::string_view name, OrderBook& book) {
   OrderBook::Attempt attempt;
   std::string cause;
   const bool is_whole = json.object([&](std::string_view key) {
-    return key == "at_ms"          ? read_moment(json, attempt.at_ms)
-           : key == "retry_at_ms"  ? read_moment(json, attempt.retry_at_ms)
-           : key == "count"        ? json.number(attempt.count)
-           : key == "error"        ? json.text(attempt.failure.text)
-           : key == "cause"        ? json.text(cause)
-           : key == "failed_ms"    ? read_moments(json, attempt.failed_ms)
-           : key == "repaid_at_ms" ? read_moment(json, attempt.repaid_at_ms)
-           : key == "first_ms"     ? read_moment(json, attempt.first_ms)
-                                   : json.skip();
+    return key == "at_ms"              ? read_moment(json, attempt.at_ms)
+           : key == "retry_at_ms"      ? read_moment(json, attempt.retry_at_ms)
+           : key == "limited_until_ms" ? read_moment(json, attempt.limited_until_ms)
+           : key == "count"            ? json.number(attempt.count)
+           : key == "error"            ? json.text(attempt.failure.text)
+           : key == "cause"            ? json.text(cause)
+           : key == "failed_ms"        ? read_moments(json, attempt.failed_ms)
+           : key == "repaid_at_ms"     ? read_moment(json, attempt.repaid_at_ms)
+           : key == "first_ms"         ? read_moment(json, attempt.first_ms)
+                                       : json.skip();
   });
   attempt.failure = {cause_named(cause), plain_text(attempt.failure.text)};
   if (is_whole) book.attempts[std::string(name)] = std::move(attempt);
@@ -57,6 +58,7 @@ void write_attempt(JsonWriter& json, const OrderBook::Attempt& attempt) {
   json.begin_object();
   json.number("at_ms", attempt.at_ms);
   json.number("retry_at_ms", attempt.retry_at_ms);
+  if (attempt.limited_until_ms != 0) json.number("limited_until_ms", attempt.limited_until_ms);
   json.number("count", attempt.count);
   json.text("error", attempt.failure.text);
   json.text("cause", to_text(attempt.failure.cause));
@@ -103,6 +105,8 @@ OrderBook OrderBook::from_json(std::string_view text) {
   json.object([&](std::string_view key) {
     if (key == "hosts") return json.object([&](std::string_view name) { read_attempt(json, name, book); });
     if (key == "certificates") return json.object([&](std::string_view name) { read_origin(json, name, book); });
+    if (key == "retries_repaid_at_ms") return read_moment(json, book.retries_repaid_at_ms);
+    if (key == "closed_until_ms") return read_moment(json, book.closed_until_ms);
     return key == "recent_ms"  ? read_moments(json, book.recent_ms)
            : key == "server"   ? json.text(book.server)
            : key == "settings" ? json.number(book.settings)
@@ -118,6 +122,8 @@ std::string OrderBook::to_json() const {
   json.text("server", server);
   json.number("settings", settings);
   write_moments(json, "recent_ms", recent_ms);
+  if (retries_repaid_at_ms != 0) json.number("retries_repaid_at_ms", retries_repaid_at_ms);
+  if (closed_until_ms != 0) json.number("closed_until_ms", closed_until_ms);
   json.key("hosts");
   json.begin_object();
   for (const auto& [name, attempt] : attempts) {
@@ -151,6 +157,8 @@ void OrderBook::forget_around(std::int64_t now_ms) {
   const std::int64_t latest_ms = now_ms + to_ms(kClockSlack);
   const auto is_outside_hour = [&](std::int64_t at_ms) { return at_ms <= now_ms - to_ms(1h) || at_ms > latest_ms; };
   std::erase_if(recent_ms, is_outside_hour);
+  if (retries_repaid_at_ms > latest_ms + to_ms(1h)) retries_repaid_at_ms = 0;
+  if (closed_until_ms > latest_ms + to_ms(kLongestClosure)) closed_until_ms = 0;
   std::erase_if(attempts, [&](const auto& one) {
     return one.second.at_ms < now_ms - to_ms(kForgetAfter) || one.second.at_ms > latest_ms;
   });
@@ -158,6 +166,7 @@ void OrderBook::forget_around(std::int64_t now_ms) {
     std::erase_if(attempt.failed_ms, is_outside_hour);
     // A damaged file must not make a name wait for ever.
     if (attempt.retry_at_ms > latest_ms + to_ms(kForgetAfter)) attempt.retry_at_ms = 0;
+    if (attempt.limited_until_ms > latest_ms + to_ms(kForgetAfter)) attempt.limited_until_ms = 0;
     if (attempt.repaid_at_ms > latest_ms + to_ms(2 * kForgetAfter)) attempt.repaid_at_ms = 0;
   }
   std::erase_if(origins, [&](const auto& one) { return one.second.not_after_ms < now_ms - to_ms(kForgetAfter); });

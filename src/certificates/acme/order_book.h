@@ -9,12 +9,17 @@
 #include <string_view>
 #include <vector>
 
+#include "base/time.h"
 #include "certificates/acme/order_failure.h"
 
 namespace shoal::certificates {
 
 /// All times are in milliseconds since the Unix epoch.
 struct OrderBook {
+  /// An authority that says it is unavailable for longer is asked again after this time. A mistaken header must not
+  /// cost a six-day certificate its renewal, for which there are three days.
+  static constexpr Duration kLongestClosure = 12h;
+
   /// An Attempt describes the last order for one name.
   struct Attempt {
     std::int64_t at_ms = 0;
@@ -26,6 +31,7 @@ struct OrderBook {
     // which is whole again at this time.
     std::int64_t repaid_at_ms = 0;
     std::int64_t first_ms = 0;  // This is when the authority issued its first certificate for the name, if recently.
+    std::int64_t limited_until_ms = 0;  // The authority has asked for no order before then. SIGHUP does not end this.
     friend bool operator==(const Attempt&, const Attempt&) = default;
   };
 
@@ -57,6 +63,9 @@ struct OrderBook {
   std::string server;                   // The attempts went to this authority.
   std::int64_t settings = 0;            // This is a hash of the other settings that they were made with.
   std::vector<std::int64_t> recent_ms;  // These are the start times of the last hour's orders, oldest first.
+  // Each failed retry uses up part of an allowance that all names share. It is whole again at this time.
+  std::int64_t retries_repaid_at_ms = 0;
+  std::int64_t closed_until_ms = 0;  // The authority has said that it is unavailable until then.
   std::map<std::string, Attempt, std::less<>> attempts;
   std::map<std::string, Origin, std::less<>> origins;
 };

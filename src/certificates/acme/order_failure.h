@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/time.h"
+
 namespace shoal::certificates {
 
 enum class Cause : std::uint8_t {
@@ -65,6 +67,7 @@ struct OrderOutcome {
   OrderFailure failure{};
   bool has_ordered = false;      // True if the authority may have counted a new order.
   std::int64_t retry_at_ms = 0;  // After a rate limit, this is the Unix time that the authority has named, if any.
+  Duration retry_after{};        // The authority has asked for this wait in the header Retry-After, if lego shows it.
   Advice advice = Advice::kNone;
   bool can_ask = true;           // False if the installed lego is too old to ask for advice.
   bool is_lost = false;          // True if the authority has issued a certificate that could not be stored.

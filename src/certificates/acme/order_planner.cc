@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <tuple>
 #include <utility>
 
 #include "base/backoff.h"
@@ -29,21 +30,33 @@ constexpr Duration kNewAccountInterval = 1h;
 // If lego cannot ask for advice, it is looked at again after this time, because it may have been upgraded.
 constexpr Duration kOldLegoPause = 12h;
 
-/// An Allowance limits how often a certificate is ordered again before its time: `most` times at once, and then once
-/// for each `interval`.
+/// An Allowance lets something happen `most` times at once, and then once for each `interval`.
 struct Allowance {
   std::int64_t most;
   Duration interval;
+
+  /// Returns when the next use is allowed, if the allowance is whole again at `repaid_at_ms`.
+  [[nodiscard]] std::int64_t has_room_at_ms(std::int64_t repaid_at_ms) const {
+    return repaid_at_ms - (most - 1) * to_ms(interval);
+  }
+  void use(std::int64_t now_ms, std::int64_t& repaid_at_ms) const {
+    repaid_at_ms = std::max(repaid_at_ms, now_ms) + to_ms(interval);
+  }
 };
 
-/// Let's Encrypt issues the same certificate five times a week. For other authorities the allowance only ends a loop,
-/// such as one with a program that keeps deleting the files.
+// Failed retries of all names together get at most 45 orders in an hour, which is half of all orders. The allowance
+// refills evenly, so that a burst of SIGHUPs delays the next retry by two minutes, and not until the hour has passed.
+constexpr Allowance kFailedRetries{15, 2min};
+
+/// Returns how often a certificate may be ordered again before its time. Let's Encrypt issues the same certificate five
+/// times a week. For other authorities the allowance only ends a loop, such as one with a program that keeps deleting
+/// the files.
 Allowance allowance_at(std::string_view server) {
   return is_lets_encrypt(server) ? Allowance{5, 34h} : Allowance{20, 1h};
 }
 
 void use_allowance(std::int64_t now_ms, std::string_view server, OrderBook::Attempt& attempt) {
-  attempt.repaid_at_ms = std::max(attempt.repaid_at_ms, now_ms) + to_ms(allowance_at(server).interval);
+  allowance_at(server).use(now_ms, attempt.repaid_at_ms);
 }
 
 /// Returns when another event is allowed, if an hour may have `most`. `times` are the recent events, oldest first.
@@ -62,15 +75,30 @@ std::int64_t hash_of(const config::Config& config) {
 }
 
 /// Lists the classes of steps, most urgent first.
-enum class Rank : std::uint8_t { kAtOnce, kWildcard, kMissing, kRenewal, kAfterGeneralFailure, kQuestion, kNotDue };
+enum class Rank : std::uint8_t {
+  kAtOnce,
+  kWildcard,
+  kMissing,
+  kRenewal,
+  kRetryBeforeExpiry,
+  kRetry,
+  kAfterGeneralFailure,
+  kQuestion,
+  kNotDue
+};
 
-Rank rank_of(const OrderStep& step, const OrderBook::Attempt& last) {
+/// `stored` is null if the step's name has no certificate.
+Rank rank_of(std::int64_t now_ms, const OrderStep& step, const OrderBook::Attempt& last,
+             const Holdings::Stored* stored) {
   if (step.reason == Reason::kRequested || step.kind == OrderStep::Kind::kRetire) return Rank::kAtOnce;
   if (step.kind == OrderStep::Kind::kAsk) return Rank::kQuestion;
   // One name can cause a failure that looks general. It goes after the other names, so that it cannot block them.
   if (is_general(last.failure.cause)) return Rank::kAfterGeneralFailure;
   if (step.name.starts_with('*')) return Rank::kWildcard;
-  return step.reason == Reason::kMissing ? Rank::kMissing : Rank::kRenewal;
+  if (last.count == 0) return step.reason == Reason::kMissing ? Rank::kMissing : Rank::kRenewal;
+  const bool expires_soon =
+      stored != nullptr && now_ms >= stored->certificate.warn_at_ms() && now_ms < stored->certificate.not_after_ms;
+  return expires_soon ? Rank::kRetryBeforeExpiry : Rank::kRetry;
 }
 
 /// Returns the longest wait after a failure. It shrinks as the name's certificate nears its end, so that little time is
@@ -82,7 +110,13 @@ Duration longest_retry(std::int64_t now_ms, const std::string& name, const Order
   return std::chrono::milliseconds(std::clamp(quarter_ms, to_ms(30min), to_ms(kLongestRetry)));
 }
 
-void record_order(std::int64_t now_ms, const std::string& name, OrderBook& book, Rng& rng) {
+/// Returns true if the step, which record_order() has recorded in `attempt`, counts against kFailedRetries.
+bool is_counted_retry(const OrderStep& step, const OrderBook::Attempt& attempt) {
+  return attempt.count > 1 && step.reason != Reason::kRequested;
+}
+
+void record_order(std::int64_t now_ms, const OrderStep& step, OrderBook& book, Rng& rng) {
+  const std::string& name = step.name;
   OrderBook::Attempt& attempt = book.attempts[name];
   const std::uint32_t before = std::min(attempt.count, 1000U);
   attempt.at_ms = now_ms;
@@ -91,6 +125,8 @@ void record_order(std::int64_t now_ms, const std::string& name, OrderBook& book,
   attempt.count = before + 1;
   attempt.failed_ms.push_back(now_ms);
   book.recent_ms.push_back(now_ms);
+  attempt.limited_until_ms = 0;
+  if (is_counted_retry(step, attempt)) kFailedRetries.use(now_ms, book.retries_repaid_at_ms);
 }
 
 }  // namespace
@@ -112,6 +148,7 @@ void OrderPlanner::prepare(std::int64_t now_ms, OrderBook& book) const {
   if (!book.server.empty() && book.server != settings_.server) {
     book.attempts.clear();
     book.recent_ms.clear();
+    book.retries_repaid_at_ms = book.closed_until_ms = 0;
   }
   const bool ends_all = news_ == News::kHangup || book.settings != settings_hash_;
   for (auto& [name, attempt] : book.attempts) {
@@ -138,7 +175,11 @@ std::int64_t OrderPlanner::may_begin_at_ms(std::int64_t now_ms, const OrderBook&
   // The pause would last too long if the clock has been set back.
   const bool is_pause_real = paused_until_ms_ <= now_ms + to_ms(2 * kLongestPause);
   const OrderBook::Attempt& attempt = book.attempt_of(name);
-  return std::max({is_pause_real ? paused_until_ms_ : 0, hour_has_room_at_ms(book.recent_ms, kOrdersPerHour),
+  const std::int64_t room_ms = attempt.count == 0
+                                   ? hour_has_room_at_ms(book.recent_ms, kOrdersPerHour)
+                                   : std::max(hour_has_room_at_ms(book.recent_ms, kOrdersPerHourForRetries),
+                                              kFailedRetries.has_room_at_ms(book.retries_repaid_at_ms));
+  return std::max({is_pause_real ? paused_until_ms_ : 0, room_ms, book.closed_until_ms, attempt.limited_until_ms,
                    attempt.retry_at_ms, hour_has_room_at_ms(attempt.failed_ms, kFailedValidationsPerHour)});
 }
 
@@ -146,8 +187,7 @@ std::int64_t OrderPlanner::order_at_ms(std::int64_t now_ms, const Holdings& hold
                                        const std::string& name) const {
   const CertificateNeeds all = needs(holdings, book);
   if (all.leaves_it_to_wildcard(name, now_ms)) return kNeverMs;
-  const Allowance allowance = allowance_at(settings_.server);
-  const std::int64_t allowed_ms = book.attempt_of(name).repaid_at_ms - (allowance.most - 1) * to_ms(allowance.interval);
+  const std::int64_t allowed_ms = allowance_at(settings_.server).has_room_at_ms(book.attempt_of(name).repaid_at_ms);
   return std::max(
       {all.of_stored(name).at_ms, all.covered_until_ms(name), allowed_ms, may_begin_at_ms(now_ms, book, name)});
 }
@@ -185,11 +225,14 @@ OrderStep OrderPlanner::step_for(std::int64_t now_ms, const Holdings& holdings, 
 }
 
 OrderStep OrderPlanner::next_step(std::int64_t now_ms, const Holdings& holdings, const OrderBook& book) const {
-  // Among steps of one rank, the name that has waited longest since its last attempt comes first.
+  // Among steps of one rank, the name that has failed least often comes first, because it is the likeliest to succeed.
+  // After that, it is the one that has waited longest since its last attempt.
   const auto urgency = [&](const OrderStep& step) {
-    if (step.at_ms > now_ms) return std::pair(Rank::kNotDue, step.at_ms);
+    if (step.at_ms > now_ms) return std::tuple(Rank::kNotDue, 0U, step.at_ms);
     const OrderBook::Attempt& last = book.attempt_of(step.name);
-    return std::pair(rank_of(step, last), last.at_ms);
+    const Rank rank = rank_of(now_ms, step, last, holdings.find(step.name));
+    // A general failure does not raise the count, so the same name would come first each time.
+    return std::tuple(rank, rank == Rank::kAfterGeneralFailure ? 0U : last.count, last.at_ms);
   };
   OrderStep best;
   for (const std::string& name : requested_.empty() ? holdings.wanted : requested_) {
@@ -209,7 +252,7 @@ void OrderPlanner::on_begin(std::int64_t now_ms, const OrderStep& step, OrderBoo
   } else if (step.kind == OrderStep::Kind::kAsk) {
     book.origins[step.name].asked_ms = now_ms;
   } else {
-    record_order(now_ms, step.name, book, rng);
+    record_order(now_ms, step, book, rng);
   }
 }
 
@@ -222,11 +265,19 @@ void OrderPlanner::on_end(std::int64_t now_ms, const OrderStep& step, const Orde
   if (origin != book.origins.end() && (step.kind == OrderStep::Kind::kAsk || outcome.advice == Advice::kRenew)) {
     origin->second.advice = outcome.advice;
   }
+  if (outcome.is_issued) book.closed_until_ms = 0;
+  if (is_general(outcome.failure.cause) && outcome.retry_after > Duration{}) {
+    book.closed_until_ms = now_ms + to_ms(std::min(outcome.retry_after, OrderBook::kLongestClosure));
+  }
   if (step.kind == OrderStep::Kind::kAsk) {
     if (!outcome.is_issued && outcome.advice != Advice::kRenew) return;
-    record_order(now_ms, step.name, book, rng);
+    record_order(now_ms, step, book, rng);
   }
   OrderBook::Attempt& attempt = book.attempts[step.name];
+  // A retry that succeeds is given back, so that all hosts follow at once when their common fault has been fixed.
+  if (is_counted_retry(step, attempt) && (outcome.is_issued || !outcome.has_ordered)) {
+    book.retries_repaid_at_ms -= to_ms(kFailedRetries.interval);
+  }
   const bool was_validated = outcome.has_failed() && may_have_failed_validation(outcome.failure.cause);
   // The authority counts a failure at the end of the order, and record_order() has counted it at the start.
   if (!attempt.failed_ms.empty()) attempt.failed_ms.pop_back();
@@ -274,7 +325,9 @@ void OrderPlanner::on_failed(std::int64_t now_ms, const OrderOutcome& outcome, O
     general_failure_ = {};
     general_failures_ = 0;
     paused_until_ms_ = 0;
-    const std::int64_t named_ms = std::min(outcome.retry_at_ms, now_ms + to_ms(kLongestRateLimit));
+    const std::int64_t named_ms =
+        std::min(std::max(outcome.retry_at_ms, now_ms + to_ms(outcome.retry_after)), now_ms + to_ms(kLongestRateLimit));
+    if (named_ms > now_ms) attempt.limited_until_ms = named_ms;
     attempt.retry_at_ms = std::max(named_ms > now_ms ? named_ms : attempt.retry_at_ms, now_ms + to_ms(kFirstRetry / 2));
     return;
   }

@@ -40,6 +40,9 @@ class OrderPlanner {
  public:
   static constexpr std::size_t kOrdersPerHour = 90;            // Let's Encrypt allows 300 in three hours.
   static constexpr std::size_t kFailedValidationsPerHour = 5;  // Let's Encrypt allows this many for each name.
+  // A retry is an order for a name whose last order has failed. Retries leave the rest of the hour's orders to new
+  // hosts and renewals: they stop at this many orders of any kind.
+  static constexpr std::size_t kOrdersPerHourForRetries = 70;
 
   /// `sees_files_late` is true if acme.dir is on a network file system. `settings` must outlive this object.
   OrderPlanner(const config::Config& settings, std::int64_t now_ms, bool sees_files_late);
@@ -47,7 +50,8 @@ class OrderPlanner {
   /// Makes the name's order the next step, whatever its certificate and the limits say.
   void request(const std::string& name) { requested_.insert(name); }
   [[nodiscard]] bool is_requested(std::string_view name) const { return requested_.contains(name); }
-  /// Ends the waits of all failed orders at the next prepare(), because the operator may have fixed the cause.
+  /// Ends the waits of all failed orders at the next prepare(), because the operator may have fixed the cause. The
+  /// limits, and the waits that the authority has asked for, still apply.
   void end_waits();
 
   /// Returns true after a start or SIGHUP, when prepare() must update the book even if no step is due.
@@ -69,7 +73,7 @@ class OrderPlanner {
   /// Returns when the name is ordered next, or kNeverMs if a wildcard is ordered in its place.
   [[nodiscard]] std::int64_t order_at_ms(std::int64_t now_ms, const Holdings& holdings, const OrderBook& book,
                                          const std::string& name) const;
-  /// Returns when the back-off and the hourly limits allow another attempt for the name.
+  /// Returns when the back-off, the limits and the authority allow another attempt for the name.
   [[nodiscard]] std::int64_t may_begin_at_ms(std::int64_t now_ms, const OrderBook& book, std::string_view name) const;
   /// Returns the failure that holds up all orders of this proxy. Its text is empty if there is none.
   [[nodiscard]] const OrderFailure& general_failure() const { return general_failure_; }

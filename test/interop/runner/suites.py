@@ -19,9 +19,9 @@ SUBJECTS = {
         sidecar_killed switch twin_whole_file worker_environment zoo""",
     # These run with the HAProxy, serf and etcd of Debian sid, because newer versions have more features to test, and
     # none of these tests is about a quirk of an old version.
-    "newest": """acme_advice address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults
-        etcd_modes etcd_proxy etcd_shares etcd_tls hold operator refusals releases reload_state reports retries
-        server_options shares slots sorry storm twin""",
+    "newest": """acme_advice acme_limits address_reuse config_advice config_reading cookies eject etcd_auth
+        etcd_faults etcd_modes etcd_proxy etcd_shares etcd_tls hold operator refusals releases reload_state reports
+        retries server_options shares slots sorry storm twin""",
     # These test features that only the HAProxy in Debian experimental has.
     "experimental": "haproxy_3_4",
     # These make shoal parse data from other programs, so they run with ASan and UBSan. They use Debian 13's HAProxy,

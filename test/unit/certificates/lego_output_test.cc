@@ -83,6 +83,28 @@ TEST_CASE("A rate limit gives the time that the authority names, also while lego
         0);
 }
 
+TEST_CASE("The header Retry-After is read from the sleep that lego logs") {
+  for (const std::string version : {"4.35", "5"}) {
+    const std::string output = recorded(version, "rate-limited-debug");
+    const OrderOutcome outcome = read_lego_output(output, LegoEnd::kFailure);
+    CHECK((outcome.retry_after == 65h && outcome.failure.cause == Cause::kRateLimit && !outcome.has_ordered));
+    CHECK(contains(outcome.failure.text, "too many certificates"));
+    const auto wait_with = [&output](const std::string& time) {
+      return read_lego_output(std::string(output).replace(output.find("65h0m0s"), 7, time), LegoEnd::kFailure)
+          .retry_after;
+    };
+    CHECK(wait_with("31s") == 31s);
+    CHECK(wait_with("59m58.25s") == 59min + 59s);
+    CHECK(wait_with("2562047h47m16.854775807s") > 365 * 24h);
+    for (const char* time : {"30s", "500ms", "-1h0m0s", "1h", "1h0m0sx", ""}) CHECK(wait_with(time) == 0s);
+    CHECK(read_lego_output(output + recorded(version, "http-404"), LegoEnd::kFailure).retry_after == 0s);
+  }
+  const OrderOutcome closed = read_lego_output(
+      "2027/01/02 17:01:47 [DEBUG] GET https://ca.test/dir (status: 503): retrying in 1h0m0s (5 left)\n",
+      LegoEnd::kFailure);
+  CHECK((closed.retry_after == 1h && closed.failure.cause == Cause::kServerError && !closed.has_ordered));
+}
+
 TEST_CASE("The authority's advice is read from the versions of lego that ask for it") {
   for (const std::string version : {"4.35", "5"}) {
     CHECK(read_lego_output(recorded(version, "ari-wait"), LegoEnd::kSuccess).advice == Advice::kWait);

@@ -80,7 +80,8 @@ TEST_CASE_FIXTURE(Call, "A binding's secret is in lego's environment, and never 
   settings.eab_hmac = "c2VjcmV0";
   for (const std::string version : kVersions) {
     CHECK((contains(line(version), "--eab ") && !contains(line(version), settings.eab_hmac)));
-    const Words expected = version == "4.9" ? Words{} : Words{"LEGO_EAB_KID=kid", "LEGO_EAB_HMAC=c2VjcmV0"};
+    Words expected = {"LEGO_DEBUG_ACME_HTTP_CLIENT=1"};
+    if (version != "4.9") expected.insert(expected.end(), {"LEGO_EAB_KID=kid", "LEGO_EAB_HMAC=c2VjcmV0"});
     CHECK(lego_variables(settings, abilities_of(version)) == expected);
   }
 }

@@ -171,7 +171,43 @@ TEST_CASE_FIXTURE(Orders, "No hour has more than 90 orders or five failures of a
     hang_up();
     if (i >= most) REQUIRE(times[i] - times[i - most] >= to_ms(1h));
   }
-  CHECK(times.back() - times.front() < to_ms(3h));
+  CHECK(times.back() - times.front() < to_ms(hosts == 1 ? 3h : 8h));
+}
+
+TEST_CASE_FIXTURE(Orders, "Hosts that keep failing leave orders for new hosts, however often SIGHUP retries them") {
+  int broken = 20;
+  SUBCASE("twenty of them") {}
+  SUBCASE("sixty of them") { broken = 60; }
+  holdings.wanted.clear();
+  for (int i = 0; i < broken; ++i) holdings.wanted.insert("broken" + std::to_string(i));
+  for (int minute = 0; minute < 50; ++minute, now_ms += to_ms(1min)) {
+    minute % 2 == 0 ? hang_up() : restart();
+    while (wait() == 0s) run(failure(Cause::kNameUnknown));
+  }
+  for (int i = 0; i < 20; ++i) {
+    holdings.wanted.insert("new" + std::to_string(i));
+    REQUIRE(wait() == 0s);
+    CHECK(run(issued()).name == "new" + std::to_string(i));
+  }
+}
+
+TEST_CASE_FIXTURE(Orders, "Scarce retries go to the most urgent name, and those that succeed cost nothing") {
+  run(issued());
+  now_ms = holdings.stored["a.com"].certificate.not_after_ms - to_ms(kDay);
+  for (int i = 0; i < 20; ++i) holdings.wanted.insert("broken" + std::to_string(i));
+  for (int i = 0; i < 50; ++i) run(failure(Cause::kNameUnknown));
+  holdings.wanted.insert("late.com");
+  CHECK(run(failure(Cause::kNameUnknown)).name == "late.com");
+  now_ms += to_ms(1h);
+  hang_up();
+  book.retries_repaid_at_ms = now_ms + to_ms(30min);
+  CHECK(wait() == 2min);
+  CHECK(run(issued()).name == "a.com");
+  CHECK(run(issued()).name == "late.com");
+  for (int i = 0; i < 20; ++i) {
+    REQUIRE(wait() == 0s);
+    run(issued());
+  }
 }
 
 TEST_CASE_FIXTURE(Orders,
@@ -224,8 +260,38 @@ TEST_CASE_FIXTURE(Orders, "The wait after a failure ends with SIGHUP or with new
 TEST_CASE_FIXTURE(Orders, "After a rate limit the next try is when the authority says") {
   OrderOutcome limited = failure(Cause::kRateLimit);
   limited.retry_at_ms = now_ms + to_ms(3 * kDay);
+  SUBCASE("in its message") {}
+  SUBCASE("in Retry-After") {
+    limited.retry_at_ms = 0;
+    limited.retry_after = 3 * kDay;
+  }
   run(limited);
+  hang_up();
   CHECK(wait() == 3 * kDay);
+  holdings.wanted.insert("b.com");
+  CHECK(wait() == 0s);
+}
+
+TEST_CASE_FIXTURE(Orders, "An authority that is unavailable gets no request before the time that it names") {
+  holdings.wanted.insert("b.com");
+  OrderOutcome closed = failure(Cause::kServerError);
+  closed.retry_after = 2h;
+  run(closed);
+  restart();
+  hang_up();
+  CHECK(waits_about(2h));
+  closed.retry_after = 1000h;
+  run(closed);
+  CHECK(wait() == 12h);
+  SUBCASE("unless an operator's order succeeds") {
+    planner->request("a.com");
+    run(issued());
+  }
+  SUBCASE("unless another authority takes its place") {
+    config.acme.server = kLetsEncrypt;
+    restart();
+  }
+  CHECK(wait() == 0s);
 }
 
 TEST_CASE_FIXTURE(Orders, "A new account is tried once an hour, until an order succeeds") {

@@ -1,21 +1,14 @@
 """Tests what needs a recent lego and Pebble: the authority's advice on renewals (ARI), and orders for IP addresses."""
 import json
 import os
-import subprocess
 import time
 
-from rig import Skip, check, hold_true, test, wait_until
+from rig import check, hold_true, test, wait_until
 from rig.proxy.authorities import Pebble
-from rig.proxy.ordering import APP, ORDER_SECONDS, OrderingProxy
+from rig.proxy.ordering import APP, ORDER_SECONDS, OrderingProxy, need_recent_programs
 from rig.proxy.proxy import serving_task
 
 DAY = 86_400
-
-
-def need_recent_programs():
-    pebble = subprocess.run(["pebble-challtestsrv", "-h"], capture_output=True, text=True, check=False).stderr
-    if "-dnsserver" not in pebble:
-        raise Skip("this needs the lego and Pebble of `test/with sid`")
 
 
 def let_half_a_day_pass(proxy):

@@ -4,13 +4,19 @@ import os
 import pathlib
 import subprocess
 
-from rig import Failure, check
+from rig import Failure, Skip, check
 from rig.proxy.client import Client
 from rig.proxy.proxy import Proxy
 
 APP = "app.example.com"
 # lego 4.35 and later retry for half a minute before they report that the authority is unreachable.
 ORDER_SECONDS = 90
+
+
+def need_recent_programs():
+    pebble = subprocess.run(["pebble-challtestsrv", "-h"], capture_output=True, text=True, check=False).stderr
+    if "-dnsserver" not in pebble:
+        raise Skip("this needs the lego and Pebble of `test/with sid`")
 
 
 class OrderingProxy(Proxy):

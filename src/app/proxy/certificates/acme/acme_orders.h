@@ -30,7 +30,7 @@ class AcmeOrders {
 
   /// Schedules a check for due orders. Call this when the hosts, the certificates or their verdicts change.
   void wake();
-  /// Retries failed orders immediately. This is called on SIGHUP.
+  /// Retries failed orders as soon as the limits allow. This is called on SIGHUP.
   void retry();
   /// Orders a new certificate for the name next, whether or not it is due.
   void request(const std::string& name);
