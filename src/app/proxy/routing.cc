@@ -59,7 +59,8 @@ void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteServic
   auth_ = std::make_unique<AuthWatch>(loop_, config_, log_, *route_service_, *reloads_);
   serve_passwords();
   if (config_.proxy.https) {
-    https_ = std::make_unique<HttpsService>(loop_, config_, log_, core, *reloads_, [this] { return served_hosts(); });
+    https_ = std::make_unique<HttpsService>(
+        loop_, config_, log_, core, *reloads_, [this] { return served_hosts(); }, [this] { return routed_hosts(); });
   }
 }
 
@@ -155,6 +156,13 @@ std::set<std::string> Routing::served_hosts(bool needs_https) const {
   for (const std::string& route : needs_https ? std::set<std::string>() : router_.deferred_routes()) {
     if (const std::string_view host = route::certificate_host_of(route); !host.empty()) hosts.emplace(host);
   }
+  return hosts;
+}
+
+std::set<std::string> Routing::routed_hosts() const {
+  std::set<std::string> hosts;
+  for (const auto& [route, target] : route_service_->routes()) hosts.emplace(route::certificate_host_of(route));
+  hosts.erase("");
   return hosts;
 }
 

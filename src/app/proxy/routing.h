@@ -81,8 +81,11 @@ class Routing final : public RouteOwner {
  private:
   void serve_passwords();
   void on_announcement(std::string_view node, Bytes payload);
-  /// Returns the names that need a certificate. With `needs_https`, routes with the option plain_http do not count.
+  /// Returns the hosts that have tasks or a fixed route. With `needs_https`, routes with the option plain_http do not
+  /// count.
   [[nodiscard]] std::set<std::string> served_hosts(bool needs_https = false) const;
+  /// Returns the hosts of all routes, with or without tasks.
+  [[nodiscard]] std::set<std::string> routed_hosts() const;
   [[nodiscard]] HttpsReport https_report() const;
   /// Is like list(), but leaves out what concerns certificates.
   [[nodiscard]] admin::RouteList list_states() const;

@@ -17,25 +17,6 @@ std::string source_of(const HostFacts& facts, bool is_ordered, const config::Con
   return facts.file.starts_with(proxy::Files(config.proxy.dir).local_certificates + "/") ? "local" : "file";
 }
 
-/// Returns the fix for a host that has no certificate, and for which none is on its way.
-std::string fix_for_uncovered(const HostFacts& facts, const config::Config& config) {
-  const std::string& host = facts.host;
-  const std::string or_file = "put a certificate for it into the directory proxy.certificates";
-  const bool is_local = config.proxy.ca == config::Ca::kLocal;
-  if (host.starts_with("*.") && host.find('.', 2) == std::string::npos) {
-    return "route a longer wildcard, such as *.app" + host.substr(1) + ", because clients accept none this short";
-  }
-  if (!is_local && config.acme.email.empty()) return or_file + ", or get one with acme.email or proxy.ca";
-  if (is_local ? !facts.is_in_local_ca : !route::is_under(host, config.proxy.domains)) {
-    return config.proxy.domains.empty() ? "set proxy.domains to both localhost and its domain, or " + or_file
-                                        : "add its domain to proxy.domains, or " + or_file;
-  }
-  if (!is_local && host.starts_with('*') && config.acme.dns.empty()) {
-    return "set acme.dns, because a wildcard needs a DNS challenge, or " + or_file;
-  }
-  return "start a task with a route for it, which gets it a certificate, or " + or_file;
-}
-
 void judge_missing(const HostFacts& facts, const OrderReport::Name* order, const config::Config& config,
                    std::int64_t now_ms, CertificateRow& row) {
   row.state = CertificateState::kMissing;
@@ -111,6 +92,24 @@ admin::Finding general_finding(std::span<const CertificateRow* const> rows) {
 }
 
 }  // namespace
+
+std::string fix_for_uncovered(const HostFacts& facts, const config::Config& config) {
+  const std::string& host = facts.host;
+  const std::string or_file = "put a certificate for it into the directory proxy.certificates";
+  const bool is_local = config.proxy.ca == config::Ca::kLocal;
+  if (host.starts_with("*.") && host.find('.', 2) == std::string::npos) {
+    return "route a longer wildcard, such as *.app" + host.substr(1) + ", because clients accept none this short";
+  }
+  if (!is_local && config.acme.email.empty()) return or_file + ", or get one with acme.email or proxy.ca";
+  if (is_local ? !facts.is_in_local_ca : !route::is_under(host, config.proxy.domains)) {
+    return config.proxy.domains.empty() ? "set proxy.domains to both localhost and its domain, or " + or_file
+                                        : "add its domain to proxy.domains, or " + or_file;
+  }
+  if (!is_local && host.starts_with('*') && config.acme.dns.empty()) {
+    return "set acme.dns, because a wildcard needs a DNS challenge, or " + or_file;
+  }
+  return "start a task with a route for it, which gets it a certificate, or " + or_file;
+}
 
 CertificateRow describe_host(const HostFacts& facts, const OrderReport& orders, const config::Config& config,
                              std::int64_t now_ms) {

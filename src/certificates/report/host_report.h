@@ -27,6 +27,9 @@ struct HostFacts {
   bool is_in_local_ca = false;     // True if the local authority is on, and may issue for the host.
 };
 
+/// Returns the fix for a host for which the proxy neither orders nor issues a certificate.
+[[nodiscard]] std::string fix_for_uncovered(const HostFacts& facts, const config::Config& config);
+
 /// `orders` is empty if ACME is off.
 [[nodiscard]] admin::CertificateRow describe_host(const HostFacts& facts, const OrderReport& orders,
                                                   const config::Config& config, std::int64_t now_ms);

@@ -10,10 +10,12 @@
 
 namespace shoal::app {
 
-HttpsReport::HttpsReport(const Parts& parts, std::set<std::string> hosts, std::set<std::string> plain_hosts)
+HttpsReport::HttpsReport(const Parts& parts, std::set<std::string> hosts, std::set<std::string> idle_hosts,
+                         std::set<std::string> plain_hosts)
     : parts_(parts),
       now_ms_(reactor::wall_clock_ms()),
       hosts_(std::move(hosts)),
+      idle_hosts_(std::move(idle_hosts)),
       plain_hosts_(std::move(plain_hosts)),
       orders_(parts.orders == nullptr ? certificates::OrderReport() : parts.orders->report()) {
   for (const auto& [id, source] : parts.store.sources()) file_of_copy_[source.copy] = source.file;
@@ -35,6 +37,9 @@ admin::CertificateRow HttpsReport::row_of(const std::string& host) const {
     facts.is_default = facts.served == list->default_certificate();
   }
   admin::CertificateRow row = certificates::describe_host(facts, orders_, config_, now_ms_);
+  if (!row.order_error.empty() && idle_hosts_.contains(host)) {
+    row.fix += "; the host has no task, so if it is no longer needed, remove its routes with `shoal routes --remove`";
+  }
   if (facts.served != nullptr) row.revision = std::to_string(hash64(as_bytes(list->file_for(host))));
   return row;
 }

@@ -28,8 +28,10 @@ class HttpsReport {
     const LocalAuthority* local_authority;  // This is null unless proxy.ca is "local".
   };
 
-  /// `hosts` are the routed hosts. `plain_hosts` are those of them whose routes all have the option plain_http.
-  HttpsReport(const Parts& parts, std::set<std::string> hosts, std::set<std::string> plain_hosts);
+  /// `hosts` are the routed hosts that need a certificate. `idle_hosts` are those of them whose routes have no task,
+  /// and `plain_hosts` those whose routes all have the option plain_http.
+  HttpsReport(const Parts& parts, std::set<std::string> hosts, std::set<std::string> idle_hosts,
+              std::set<std::string> plain_hosts);
 
   [[nodiscard]] admin::CertificateRow row_of(const std::string& host) const;
   /// Returns a row for each routed host and each of acme.wildcards, and for each certificate that serves none of them.
@@ -48,7 +50,7 @@ class HttpsReport {
   [[nodiscard]] bool does_without(const admin::CertificateRow& row) const {
     return row.state == admin::CertificateState::kMissing && plain_hosts_.contains(row.host);
   }
-  /// Returns true if the proxy has obtained the certificate by itself, for a host that it has stopped serving. Such a
+  /// Returns true if the proxy has obtained the certificate by itself, for a host that has lost its route. Such a
   /// certificate is left to expire.
   [[nodiscard]] bool is_retired(const CertificateStore::Source& source) const;
   void find_in_files(const std::vector<admin::CertificateRow>& rows, std::vector<admin::Finding>& out) const;
@@ -58,6 +60,7 @@ class HttpsReport {
   const config::Config& config_ = parts_.config;
   const std::int64_t now_ms_;
   const std::set<std::string> hosts_;
+  const std::set<std::string> idle_hosts_;
   const std::set<std::string> plain_hosts_;
   const certificates::OrderReport orders_;
   std::map<std::string_view, std::string_view> file_of_copy_;

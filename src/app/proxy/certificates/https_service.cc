@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "app/proxy/haproxy/proxy_files.h"
+#include "certificates/report/host_report.h"
 
 namespace shoal::app {
 namespace {
@@ -18,12 +19,13 @@ constexpr Duration kDeliveryMost = 30s;
 }  // namespace
 
 HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-                           ProxyReloads& reloads, RoutedHosts routed_hosts)
+                           ProxyReloads& reloads, RoutedHosts served_hosts, RoutedHosts all_hosts)
     : loop_(loop),
       config_(config),
       core_(core),
       reloads_(reloads),
-      routed_hosts_(std::move(routed_hosts)),
+      served_hosts_(std::move(served_hosts)),
+      all_hosts_(std::move(all_hosts)),
       store_(loop, config, &log,
              [this] {
                publisher_.invalidate();
@@ -35,7 +37,8 @@ HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Lo
   store_.start(false);
   timer_.at(loop.now());
   if (config.proxy.ca == config::Ca::kLocal) {
-    local_authority_.emplace(loop, config, log, routed_hosts_, [this] { store_.reread(); });
+    local_authority_.emplace(
+        loop, config, log, [this] { return certified_hosts(); }, [this] { store_.reread(); });
   }
   if (config.acme.email.empty()) return;
   orders_.emplace(loop, config, log, store_, handshakes_, [this] { return orderable_hosts(); });
@@ -50,6 +53,7 @@ void HttpsService::handle_requests(admin::ApiDispatcher& api) {
     check_now([this, reply] { reply.json(to_json(table())); });
   });
   api.handle("/v1/certificates/renew", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
+    if (const std::string_view why = why_not_ready(); !why.empty()) return reply.fail(503, why);
     const std::string wrong = renew(request.body_as<admin::CertificateRenewal>().host);
     wrong.empty() ? reply.done() : reply.fail(409, wrong);
   });
@@ -79,8 +83,41 @@ void HttpsService::check_now(std::function<void()> done) {
   handshakes_.refresh(std::move(done));
 }
 
+/// Returns the hosts that need a certificate. Visitors of an idle host should see the proxy's 503 page, so its ordered
+/// certificate is still renewed. It gets no first order, because forgotten routes would use up the authority's weekly
+/// limit of new names. The local authority has no such limit.
+std::set<std::string> HttpsService::certified_hosts() const {
+  std::set<std::string> hosts = served_hosts_();
+  std::set<std::string> kept = requested_hosts_;
+  for (const auto& [id, source] : store_.sources()) {
+    if (orders_ && store_.accepted(source) != nullptr) kept.insert(orders_->dir().name_of(source.file));
+  }
+  for (const std::string& host : all_hosts_()) {
+    const bool is_kept = local_authority_
+                             ? local_authority_->covers(host)
+                             : orders_ && kept.contains(host) && route::is_under(host, config_.proxy.domains);
+    if (is_kept) hosts.insert(host);
+  }
+  return hosts;
+}
+
+/// Returns false until HAProxy runs with this proxy's configuration, because challenges could fail before that.
+bool HttpsService::can_order() const { return core_.session(0).was_up() && !reloads_.may_be_outdated(); }
+
+/// Returns why the proxy cannot renew any certificate yet, or an empty string.
+std::string_view HttpsService::why_not_ready() const {
+  if (publisher_.published() == nullptr) {
+    return "the proxy has not loaded its certificates into HAProxy yet; try again, or run `shoal doctor`";
+  }
+  if (orders_ && !can_order()) {
+    return "HAProxy has not loaded this proxy's configuration yet; try again, or run `shoal doctor`";
+  }
+  return {};
+}
+
 void HttpsService::look_at_hosts() {
-  std::set<std::string> hosts = routed_hosts_();
+  std::set<std::string> hosts = certified_hosts();
+  std::erase_if(requested_hosts_, [&hosts](const std::string& host) { return !hosts.contains(host); });
   timer_.at(loop_.now() + kHostsInterval + kHostsPausePerHost * static_cast<std::int64_t>(hosts.size()));
   // table() drops finished renewals. Call it here too, in case the command that asked for one was interrupted.
   if (!renewals_.empty()) static_cast<void>(table());
@@ -103,18 +140,20 @@ void HttpsService::watch_hosts() {
   handshakes_.set_hosts(served);
 }
 
-/// Returns no host until HAProxy runs with this proxy's configuration, because their challenges could fail.
 std::set<std::string> HttpsService::orderable_hosts() const {
-  const bool is_ready = core_.session(0).was_up() && !reloads_.may_be_outdated();
-  std::set<std::string> hosts = is_ready ? routed_hosts_() : std::set<std::string>();
+  std::set<std::string> hosts = can_order() ? certified_hosts() : std::set<std::string>();
   std::erase_if(hosts, [this](const std::string& host) { return !route::is_under(host, config_.proxy.domains); });
   return hosts;
 }
 
 HttpsReport HttpsService::report(std::set<std::string> plain_hosts) const {
+  std::set<std::string> hosts = certified_hosts();
+  std::set<std::string> idle_hosts = hosts;
+  for (const std::string& host : served_hosts_()) idle_hosts.erase(host);
   return {{config_, store_, publisher_.published(), handshakes_, orders_ ? &*orders_ : nullptr,
            local_authority_ ? &*local_authority_ : nullptr},
-          routed_hosts_(),
+          std::move(hosts),
+          std::move(idle_hosts),
           std::move(plain_hosts)};
 }
 
@@ -124,9 +163,13 @@ std::string HttpsService::served_copy(const std::string& host) const {
 
 /// Begins a renewal, or returns why that is not possible.
 std::string HttpsService::renew(const std::string& host) {
+  if (const admin::CertificateRow row = report().row_of(host); row.source == "file") {
+    return host + " has the certificate " + row.file + ", which is yours; replace that file";
+  }
+  // The host may only seem idle, because a proxy that has just started has not heard from all tasks.
+  const bool is_routed = all_hosts_().contains(host) || served_hosts_().contains(host);
+  if (is_routed) requested_hosts_.insert(host);
   const HttpsReport state = report();
-  const admin::CertificateRow row = state.row_of(host);
-  if (row.source == "file") return host + " has the certificate " + row.file + ", which is yours; replace that file";
   if (const auto* const order = state.orders().entry_for(host); order != nullptr && orders_) {
     if (!state.orders().directory_fault.empty()) return "acme.dir cannot be used: " + state.orders().directory_fault;
     if (!state.orders().names.contains(host)) return host + " has no route; name its wildcard, " + order->first;
@@ -134,9 +177,12 @@ std::string HttpsService::renew(const std::string& host) {
     orders_->request(order->first);
     return {};
   }
-  if (!routed_hosts_().contains(host)) return host + " has no route with a task; `shoal certificates` lists the hosts";
-  if (!local_authority_ || !local_authority_->covers(host))
-    return "the proxy gets no certificate for " + host + "; " + row.fix;
+  if (!is_routed) return host + " has no route; `shoal certificates` lists the hosts";
+  if (!local_authority_ || !local_authority_->covers(host)) {
+    requested_hosts_.erase(host);
+    return "the proxy gets no certificate for " + host + "; " +
+           certificates::fix_for_uncovered({.host = host}, config_);
+  }
   renewals_[host] = {host, served_copy(host)};
   local_authority_->renew(host);
   return {};

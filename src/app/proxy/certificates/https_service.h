@@ -17,12 +17,13 @@ namespace shoal::app {
 
 class HttpsService {
  public:
-  /// Returns the hosts, including wildcards, whose route either has tasks or is defined in the settings.
+  /// Returns hosts of routes, including wildcards.
   using RoutedHosts = std::function<std::set<std::string>()>;
 
-  /// All references must outlive this object.
+  /// `served_hosts` are those with a route that either has tasks or is defined in the settings. `all_hosts` also has
+  /// the idle hosts, whose routes have lost their tasks. All references must outlive this object.
   HttpsService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-               ProxyReloads& reloads, RoutedHosts routed_hosts);
+               ProxyReloads& reloads, RoutedHosts served_hosts, RoutedHosts all_hosts);
 
   void handle_requests(admin::ApiDispatcher& api);
   /// Call this after each iteration of the event loop.
@@ -45,6 +46,9 @@ class HttpsService {
     Instant give_up_at = kNever;  // Once the order has ended, HAProxy has until then to serve its result.
   };
 
+  [[nodiscard]] std::set<std::string> certified_hosts() const;
+  [[nodiscard]] bool can_order() const;
+  [[nodiscard]] std::string_view why_not_ready() const;
   void look_at_hosts();
   void watch_hosts();
   [[nodiscard]] std::set<std::string> orderable_hosts() const;
@@ -57,8 +61,10 @@ class HttpsService {
   const config::Config& config_;
   const sidecar::Core& core_;
   const ProxyReloads& reloads_;
-  RoutedHosts routed_hosts_;
-  std::set<std::string> hosts_;  // These were the routed hosts at the last look.
+  RoutedHosts served_hosts_;
+  RoutedHosts all_hosts_;
+  std::set<std::string> hosts_;            // These were the certified hosts at the last look.
+  std::set<std::string> requested_hosts_;  // An operator has asked for certificates for these routed hosts.
   CertificateStore store_;
   CertificatePublisher publisher_;
   HandshakeWatch handshakes_;

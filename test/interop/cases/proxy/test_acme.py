@@ -8,6 +8,7 @@ from rig.cli import doctor
 from rig.cli.http_port import sample
 from rig.proxy.authorities import Authority, Pebble
 from rig.proxy.client import Client, RoutedLoad
+from rig.proxy.ordering import ORDER_SECONDS, OrderingProxy
 from rig.proxy.proxy import Proxy, routed_task, serving_task
 
 APP = "app.example.com"
@@ -50,13 +51,57 @@ def test_a_certificate_is_renewed_while_its_name_is_served(scene):
     gone = serving_task(scene, proxy, "gone", "gone.example.com")
     unused = secure.wait_certificate("gone.example.com", timeout=60)
     gone.stop()
+    proxy.remove("gone.example.com")
     serving_task(scene, proxy, "web", APP)
     serial = secure.wait_certificate(APP, timeout=60)
     load = RoutedLoad([secure], {APP: "web"}, threads=2)
     secure.wait_certificate(APP, other_than=serial, timeout=60)
     load.finish()
-    check(secure.serial("gone.example.com") == unused, "a name without tasks is renewed")
+    check(secure.serial("gone.example.com") == unused, "a name without a route is renewed")
     check("gone.example.com" not in proxy.metrics(), "the certificate that nobody needs would raise an alert")
+
+
+@test(seconds=400)
+def test_a_route_without_tasks_keeps_its_certificate_but_gets_no_first_one(scene):
+    pebble = Pebble(scene, valid_seconds=30)
+    pebble.point("never.example.com", "127.0.0.9")
+    proxy = OrderingProxy(scene, pebble, [])
+    task = serving_task(scene, proxy, "web", APP, "never.example.com", backend="web")
+    proxy.wait_certificate()
+    doctor.wait_for(proxy, "never.example.com.*cannot be ordered", ORDER_SECONDS)
+    task.stop()
+    proxy.wait_state(APP, "empty")
+    pebble.point("never.example.com", "127.0.0.1")
+    proxy.restart()
+    proxy.signal(signal.SIGHUP)
+    proxy.wait_certificate(other_than=proxy.secure.ignoring_time().wait_certificate(APP))
+    check(proxy.secure.who(APP) == 503, "visitors do not get the page for a route without tasks")
+    check(proxy.secure.serial("never.example.com") is None, "a route without tasks gets a first certificate")
+    proxy.renew("never.example.com")
+    pebble.point(APP, "127.0.0.9")
+    doctor.wait_for(proxy, f"^{APP} .*cannot be ordered.*routes --remove", ORDER_SECONDS)
+    proxy.remove(APP)
+    wait_until(lambda: not [f for f in doctor.of(proxy) if APP in str(f)], 30, "the end of the findings", every=0.3)
+
+
+@test(seconds=300)
+def test_a_renewal_just_after_a_start_waits_for_the_proxy(scene):
+    proxy = OrderingProxy(scene, Pebble(scene))
+    serial = proxy.wait_certificate()
+    proxy.kill()
+    # The proxy has HAProxy check each certificate that it has not seen before. This slows the check, to widen the gap
+    # between the start of the control socket and the loading of the certificates.
+    slow = pathlib.Path(scene.path("bin"), "haproxy")
+    slow.write_text('#!/bin/sh\ncase " $* " in *" -c "*) sleep 2 ;; esac\nexec /usr/sbin/haproxy "$@"\n', "ascii")
+    slow.chmod(0o755)
+    proxy.file(".crt", "new.example.com").write_text(proxy.file(".crt").read_text() + "\n")
+    proxy.file(".key", "new.example.com").write_text(proxy.file(".key").read_text())
+    proxy.start()
+    check("valid" in proxy.renew(), "the renewal does not show its result")
+    check(proxy.secure.serial(APP) != serial, "the command has returned before the new certificate is served")
+    proxy.change({"proxy": {"domains": ["example.org"]}})
+    wait_until(lambda: "renews_ms" not in proxy.rows()[APP], 20, "the new domains")
+    check("add its domain to proxy.domains" in proxy.failed_renewal(APP), "the refusal has no fix")
 
 
 @test(seconds=150)

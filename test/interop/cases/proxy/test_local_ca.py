@@ -158,6 +158,21 @@ def test_a_lost_or_damaged_key_is_replaced_but_an_unreadable_one_is_not(scene):
 
 
 @test()
+def test_a_route_without_tasks_keeps_a_leaf(scene):
+    proxy = LocalProxy(scene)
+    task = serving_task(scene, proxy, "web", APP)
+    proxy.trusting_client().wait_certificate(APP)
+    task.stop()
+    proxy.wait_state(APP, "empty")
+    proxy.kill()
+    proxy.leaf(APP).unlink()
+    proxy.start()
+    wait_until(proxy.leaf(APP).exists, 20, "a new leaf")
+    proxy.command("certificates", "--renew", APP, timeout=60)
+    check(proxy.trusting_client().who(APP) == 503, "visitors do not get the page for a route without tasks")
+
+
+@test()
 def test_a_leaf_that_cannot_be_written_holds_up_no_other(scene):
     proxy = LocalProxy(scene)
     proxy.leaf(APP).mkdir()
