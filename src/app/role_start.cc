@@ -10,6 +10,7 @@
 #include "app/common/advice.h"
 #include "app/common/process.h"
 #include "app/common/process_limits.h"
+#include "app/common/relay_log.h"
 #include "app/keeper/proxy_lock.h"
 #include "app/keeper/supervised_app.h"
 #include "app/proxy/cold_start.h"
@@ -36,7 +37,7 @@ int run_parent(const config::Config& config, std::vector<std::string> arguments,
 
 int run_proxy_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input,
                      bool replaces) {
-  if (config.proxy.access_log) reactor::relay_appended_stdout();
+  if (config.proxy.access_log) reactor::relay_stdout_file(relay_report(config.log));
   reactor::AppendFile lock;
   const auto take_lock = [&](const std::string& path) { return lock_proxy_directory(config, path, replaces, lock); };
   FirstStart first_start(config);
@@ -78,7 +79,7 @@ int run_role(CommandContext& context, bool replaces) {
     if (const auto safe = check_replacement(loaded, reload != nullptr); !safe.ok()) return fail_with(safe.error());
   }
   if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;
-  reactor::relay_remote_output();
+  reactor::relay_remote_output(relay_report(loaded.config.log));
   if (loaded.config.proxy.is_on) {
     if (const Result<void> found = find_haproxy(loaded.config); !found.ok()) return fail_with(found.error());
     if (!start.is_supervised) return run_proxy_parent(loaded.config, start.arguments, start.input, replaces);
@@ -87,7 +88,7 @@ int run_role(CommandContext& context, bool replaces) {
   const bool is_task = *loaded.config.role == config::Role::kTask;
   if (is_parent && !is_task) {
     // HAProxy may log to our stdout. It would then clear O_APPEND and overwrite a log file that was opened with `>>`.
-    reactor::relay_appended_stdout();
+    reactor::relay_stdout_file(relay_report(loaded.config.log));
     return run_parent(loaded.config, start.arguments, start.input);
   }
   if (is_task) reactor::give_dynamic_user_a_home();

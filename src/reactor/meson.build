@@ -4,7 +4,7 @@ reactor_sources = files(
   'socket_address.cc', 'system.cc',
   'dns/name_search.cc', 'dns/name_server.cc', 'dns/resolv_conf.cc', 'dns/resolver.cc',
   'fs/directory.cc', 'fs/file.cc', 'fs/file_watch.cc', 'fs/forked_call.cc', 'fs/input_file.cc', 'fs/mounts.cc',
-  'fs/output_relay.cc', 'fs/parked_file.cc', 'fs/stall_guard.cc',
+  'fs/output_relay.cc', 'fs/parked_file.cc', 'fs/relay_input.cc', 'fs/relayed_file.cc', 'fs/stall_guard.cc',
   'net/accepted.cc', 'net/client_stream.cc', 'net/connect_probe.cc', 'net/connection_block.cc', 'net/hang_ups.cc',
   'net/http2_probe.cc', 'net/listener.cc', 'net/peer_connections.cc', 'net/socket_lock.cc', 'net/tcp_stream.cc',
   'net/udp_socket.cc', 'net/unix_address.cc', 'net/unix_listener.cc', 'net/unix_names.cc',

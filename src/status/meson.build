@@ -21,6 +21,7 @@ status_sources = files(
   'servers/warm_up_text.cc',
   'shares/share_report.cc',
   'shares/share_status.cc',
+  'sidecar/dropped_logs.cc',
   'sidecar/sidecar_findings.cc',
   'sidecar/sidecar_log.cc',
   'sidecar/sidecar_metrics.cc',

@@ -8,6 +8,7 @@
 
 #include "app/common/local_log.h"
 #include "app/common/process.h"
+#include "app/common/relay_log.h"
 #include "app/common/render_reply.h"
 #include "app/common/service_manager.h"
 #include "app/common/supervised_mark.h"
@@ -50,7 +51,7 @@ keeper::Keeper::Options keeper_options(const config::Config& config) {
 reactor::FilteredStderr stderr_for_haproxy(const config::Config& config) {
   if (!config.proxy.is_on || config.log.level == LogLevel::kDebug) return {};
   keeper::RoutineLines lines(config.node.local);
-  return reactor::FilteredStderr([&lines](std::string_view line) { return lines.is_routine(line); });
+  return {[&lines](std::string_view line) { return lines.is_routine(line); }, relay_report(config.log)};
 }
 
 class SupervisedApp {

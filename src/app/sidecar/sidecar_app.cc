@@ -512,6 +512,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       holders_->poll(gossip_.trust()->ledger().revocations(), core_->has_read_all_tables());
     }
     silence_->poll();
+    view_.count_dropped_logs(loop_.now(), log_);
     if (failures_ != nullptr) failures_->poll();
     if (!config_writer_.servers().empty() && !std::exchange(file_told_, true)) {
       tell_core(

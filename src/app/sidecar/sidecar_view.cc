@@ -132,6 +132,7 @@ void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>
   for (const admin::BackendShares& backend : shares(now, {})) status::add_share_findings(backend, out);
   status::find_pending_tags(*core_, tags_, out);
   configs_.add_findings(out);
+  dropped_logs_.find_trouble(now, out);
   if (state_file_ != nullptr) state_file_->find_trouble(out);
   if (routing_ == nullptr) return;
   routing_->find_trouble(out);
@@ -142,8 +143,13 @@ void SidecarView::measure(Instant now, admin::Exposition& out) const {
   if (core_ == nullptr) return;
   measure_blockers(out, admin::kCausesOfSidecar, blockers());
   status::measure_sidecar(out, *core_, config_.haproxy, now, std::chrono::milliseconds(reactor::wall_clock_ms()));
+  dropped_logs_.measure(out);
   status::measure_shares(out, shares(now, {}));
   if (routing_ != nullptr) routing_->measure(out);
+}
+
+void SidecarView::count_dropped_logs(Instant now, Log& log) {
+  for (std::size_t i = 0; i < core_->proxies(); ++i) dropped_logs_.observe(now, i, core_->session(i).info(), log);
 }
 
 std::string_view SidecarView::take_line() {

@@ -20,6 +20,7 @@
 #include "reactor/system.h"
 #include "sidecar/core.h"
 #include "sidecar/stop.h"
+#include "status/sidecar/dropped_logs.h"
 #include "status/sidecar/sidecar_summary.h"
 
 namespace shoal::app {
@@ -50,6 +51,8 @@ class SidecarView final : public RoleView {
   void set_trust(const TrustDriver* trust) { trust_ = trust; }
   /// `file` must outlive this object.
   void set_state_file(const PoolFile* file) { state_file_ = file; }
+  /// Call this after each iteration of the event loop, once there is a core.
+  void count_dropped_logs(Instant now, Log& log);
   /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
   [[nodiscard]] std::string_view take_line();
   /// What stops the work now. Allocates nothing while there is none.
@@ -100,6 +103,7 @@ class SidecarView final : public RoleView {
   const std::uint64_t start_id_ = reactor::entropy_u64();
   std::function<void()> count_requests_;
   std::function<void()> recheck_;
+  status::DroppedLogs dropped_logs_;
   std::uint32_t shown_ = UINT32_MAX;
   FixedString<160> line_;
 };

@@ -471,6 +471,8 @@ std::optional<Info> parse_info(std::string_view reply) {
       info.uptime_sec = number_or_zero(value);
     } else if (key == "CumReq"sv) {
       info.streams = number_or_zero(value);
+    } else if (key == "DroppedLogs"sv) {
+      info.dropped_logs = number_or_zero(value);
     } else if (key == "Stopping"sv) {
       info.stopping = value != "0";
     }

@@ -168,6 +168,7 @@ struct Info {
   std::uint32_t streams = 0;                 // CumReq: requests, TCP connections, and those to runtime sockets.
   FixedString<63> version;
   std::uint64_t maxconn = 0;
+  std::uint64_t dropped_logs = 0;  // This process has dropped so many lines of its log.
 };
 [[nodiscard]] std::optional<Info> parse_info(std::string_view reply);
 [[nodiscard]] inline bool is_same_process(const Info& a, const Info& b) {

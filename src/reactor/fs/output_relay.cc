@@ -15,6 +15,8 @@
 #include "reactor/bare_fork.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/mounts.h"
+#include "reactor/fs/relay_input.h"
+#include "reactor/fs/relayed_file.h"
 #include "reactor/output.h"
 
 namespace shoal::reactor {
@@ -22,6 +24,10 @@ namespace {
 
 // A large pipe absorbs log output while the file system stalls briefly. 1 MiB is the maximum for unprivileged users.
 constexpr int kRelayPipeBytes = 1 << 20;
+// The relay lets lines collect for this long. A write that wakes the relay can cost HAProxy's thread its core while it
+// holds the lock of the descriptor, and the other threads then drop their lines. Even a pipe of the default size has
+// room for this time at 50,000 lines a second.
+constexpr int kRelayRestMs = 5;
 
 std::string path_of_descriptor(int fd) { return "/proc/self/fd/" + std::to_string(fd); }
 
@@ -29,20 +35,22 @@ void become_relay(int to) {
   ::prctl(PR_SET_NAME, "shoal-log");
   // Leave shoal's process group, because HAProxy survives when that group is killed and still needs us to copy its log.
   ::setpgid(0, 0);
-  for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+  for (const int fd : {STDIN_FILENO, STDOUT_FILENO}) {
     if (fd != to) ::close(fd);
   }
 }
 
-void copy_until_end(int from, int to) {
+void copy_until_end(RelayInput& from, RelayedFile to) {
   std::array<char, 65'536> piece{};
-  for (ssize_t size = 0; (size = ::read(from, piece.data(), piece.size())) > 0;) {
-    // Write errors are ignored, so output is lost while the disk is full.
-    static_cast<void>(!::write(to, piece.data(), static_cast<std::size_t>(size)));
+  for (std::string_view text; !(text = from.read(piece)).empty();) {
+    // The spare would keep the old file open, and with it its space on the disk.
+    if (to.follow_rotation()) from.end_spare();
+    to.write(text);
+    if (text.size() < piece.size() / 2) ::poll(nullptr, 0, kRelayRestMs);
   }
 }
 
-void copy_lines_until_end(int from, const FilteredStderr::Drops& drops) {
+void copy_lines_until_end(RelayInput& from, const FilteredStderr::Drops& drops) {
   constexpr std::size_t kLineBytesMax = 65'536;  // A longer line is passed on in pieces.
   stop_waiting_for_reader(STDERR_FILENO);
   std::string line;
@@ -52,8 +60,8 @@ void copy_lines_until_end(int from, const FilteredStderr::Drops& drops) {
     line.clear();
   };
   std::array<char, 4096> piece{};
-  for (ssize_t size = 0; (size = ::read(from, piece.data(), piece.size())) > 0;) {
-    for (const char c : std::string_view(piece.data(), static_cast<std::size_t>(size))) {
+  for (std::string_view text; !(text = from.read(piece)).empty();) {
+    for (const char c : text) {
       line += c;
       if (c == '\n' || line.size() == kLineBytesMax) pass_on();
     }
@@ -61,9 +69,9 @@ void copy_lines_until_end(int from, const FilteredStderr::Drops& drops) {
   if (!line.empty()) pass_on();
 }
 
-/// Creates a pipe and starts a relay process, which calls `copy` with the read end. The only other descriptor that the
-/// relay keeps is `to`. Returns the write end, or a closed OwnedFd on failure.
-OwnedFd start_relay(int to, const std::function<void(int from)>& copy) {
+/// Creates a pipe and starts a relay process, which calls `copy` with the read end. The only other descriptors that the
+/// relay keeps are `to` and stderr. Returns the write end, or a closed OwnedFd on failure.
+OwnedFd start_relay(int to, const RelayReport& report, const std::function<void(RelayInput& from)>& copy) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return {};
   const OwnedFd reading(ends[0]);
@@ -75,7 +83,8 @@ OwnedFd start_relay(int to, const std::function<void(int from)>& copy) {
     const pid_t grandchild = ::fork();
     if (grandchild == 0) {
       become_relay(to);
-      copy(reading.get());
+      RelayInput input(reading.get(), report);
+      copy(input);
     }
     ::_exit(grandchild >= 0 ? 0 : 1);
   }
@@ -86,14 +95,14 @@ OwnedFd start_relay(int to, const std::function<void(int from)>& copy) {
   return writing;
 }
 
-void relay(int fd) {
-  const OwnedFd writing = start_relay(fd, [fd](int from) { copy_until_end(from, fd); });
+void relay(int fd, const RelayReport& report) {
+  const OwnedFd writing = start_relay(fd, report, [&](RelayInput& from) { copy_until_end(from, {fd, report}); });
   if (writing.open()) ::dup2(writing.get(), fd);
 }
 
 }  // namespace
 
-void relay_remote_output() {
+void relay_remote_output(const RelayReport& report) {
   if (::getpid() == 1) return;  // If we are PID 1, the relay would become our child and could not outlive us.
   RemoteMounts mounts;
   const auto is_remote_file = [&mounts](int fd) {
@@ -102,23 +111,22 @@ void relay_remote_output() {
   };
   if (is_remote_file(STDOUT_FILENO)) {
     const bool is_one_file = is_same_file(path_of_descriptor(STDOUT_FILENO), path_of_descriptor(STDERR_FILENO));
-    relay(STDOUT_FILENO);
+    relay(STDOUT_FILENO, report);
     if (is_one_file) ::dup2(STDOUT_FILENO, STDERR_FILENO);
   }
-  if (is_remote_file(STDERR_FILENO)) relay(STDERR_FILENO);
+  if (is_remote_file(STDERR_FILENO)) relay(STDERR_FILENO, report);
 }
 
-void relay_appended_stdout() {
+void relay_stdout_file(const RelayReport& report) {
   struct stat info {};
   if (::fstat(STDOUT_FILENO, &info) != 0 || !S_ISREG(info.st_mode)) return;
-  if ((::fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) == 0) return;
   // HAProxy clears O_APPEND, so seek to the end to protect the existing lines even if no relay can be started.
-  ::lseek(STDOUT_FILENO, 0, SEEK_END);
-  if (::getpid() != 1) relay(STDOUT_FILENO);
+  if ((::fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) != 0) ::lseek(STDOUT_FILENO, 0, SEEK_END);
+  if (::getpid() != 1) relay(STDOUT_FILENO, report);
 }
 
-FilteredStderr::FilteredStderr(const Drops& drops)
-    : pipe_(start_relay(STDERR_FILENO, [&drops](int from) { copy_lines_until_end(from, drops); })) {
+FilteredStderr::FilteredStderr(const Drops& drops, const RelayReport& report)
+    : pipe_(start_relay(STDERR_FILENO, report, [&drops](RelayInput& from) { copy_lines_until_end(from, drops); })) {
   if (pipe_.open()) ::fcntl(pipe_.get(), F_SETFL, O_NONBLOCK);
 }
 

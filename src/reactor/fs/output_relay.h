@@ -1,23 +1,25 @@
 // Relays log output through a separate process. This protects shoal from a log file on a remote file system that hangs,
-// keeps HAProxy from overwriting a log that it should append to, and allows lines to be filtered out.
+// keeps HAProxy from overwriting a log that it should append to, follows a rotation of the file, and allows lines to be
+// filtered out. A relay that is killed is replaced (see relay_input.h).
 #pragma once
 
 #include <functional>
 #include <string_view>
 
 #include "reactor/fd.h"
+#include "reactor/fs/relay_news.h"
 
 namespace shoal::reactor {
 
 /// If stdout or stderr is a file on a remote file system, replaces it with a pipe, which a relay process copies to the
 /// file. The relay exits when the last writer closes the pipe. Call this before this process becomes a subreaper, or it
 /// would adopt the relay as its child. Does nothing in PID 1.
-void relay_remote_output();
+void relay_remote_output(const RelayReport& report);
 
-/// Sends stdout through a relay process if it is a file opened for appending, as by `>>` or nohup. HAProxy inherits our
-/// stdout and clears O_APPEND when it first logs, so it would overwrite the file's earlier lines. In PID 1, this only
-/// seeks to the end of the file.
-void relay_appended_stdout();
+/// Sends stdout through a relay process if it is a file. HAProxy inherits our stdout and never opens it again. It also
+/// clears O_APPEND when it first logs, so it would overwrite the earlier lines of a file opened by `>>` or nohup. In
+/// PID 1, this only seeks to the end of such a file.
+void relay_stdout_file(const RelayReport& report);
 
 /// FilteredStderr is a pipe whose lines a relay process filters and copies to stderr. The relay runs until the last
 /// writer closes the pipe, so a child that outlives this process can still log. Lines are dropped while stderr is
@@ -29,7 +31,7 @@ class FilteredStderr {
 
   FilteredStderr() = default;
   /// Starts the relay. Call this before this process becomes a subreaper, or it would adopt the relay as its child.
-  explicit FilteredStderr(const Drops& drops);
+  FilteredStderr(const Drops& drops, const RelayReport& report);
 
   /// Returns the descriptor to write to, or -1 if no relay process was started.
   [[nodiscard]] int fd() const { return pipe_.get(); }

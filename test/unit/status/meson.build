@@ -1,5 +1,6 @@
 # Builds the unit tests of src/status/ as one doctest binary. They reuse the harness in test/unit/sidecar/.
 unit_status_sources = files(
+  'dropped_logs_test.cc',
   'file_blockers_test.cc',
   'file_log_test.cc',
   'mixed_backend_finding_test.cc',
