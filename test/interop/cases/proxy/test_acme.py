@@ -80,7 +80,7 @@ def test_a_route_without_tasks_keeps_its_certificate_but_gets_no_first_one(scene
     proxy.renew("never.example.com")
     pebble.point(APP, "127.0.0.9")
     doctor.wait_for(proxy, f"^{APP} .*cannot be ordered.*routes --remove", ORDER_SECONDS)
-    proxy.remove(APP)
+    proxy.remove(APP, timeout=90)  # A proxy that has restarted removes no route for 60 s.
     wait_until(lambda: not [f for f in doctor.of(proxy) if APP in str(f)], 30, "the end of the findings", every=0.3)
 
 

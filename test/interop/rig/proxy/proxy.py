@@ -102,7 +102,7 @@ class Proxy(Shoal):
     def wait_state(self, route, state, timeout=20):
         wait_until(lambda: self.routes().get(route, {}).get("state") == state, timeout, f"{route} to be {state}")
 
-    def remove(self, route):
+    def remove(self, route, timeout=30):
         """Removes the route. Retries if needed, because a proxy refuses removals for a moment after it starts."""
         def attempt():
             try:
@@ -110,7 +110,7 @@ class Proxy(Shoal):
             except Failure as failure:
                 check("just started" in str(failure), str(failure))
                 return None
-        wait_until(attempt, 30, f"the removal of {route}", every=0.3)
+        wait_until(attempt, timeout, f"the removal of {route}", every=0.3)
 
     def server_row(self, task):
         """Returns the task's row in `shoal servers`, or {} if it has none."""
