@@ -15,7 +15,7 @@ GROUPS = {
     "twin-bookworm": 4, "twin-trixie": 4, "twin-sid": 4, "twin-experimental": 4,
     "pairs": 2, "zoo": 6, "platforms": 4, "variations": 1, "options": 2, "diffs": 1, "rollouts": 1, "deploys": 1,
     "switches": 2, "soak": 2, "chaos": 2, "chaos-standby": 2, "chaos-tokens": 2, "chaos-sid": 1,
-    "analyzer": 4, "fuzz": 10,
+    "memory": 1, "memory-experimental": 1, "analyzer": 4, "fuzz": 10,
 }
 
 

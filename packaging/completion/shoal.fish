@@ -325,6 +325,7 @@ complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-defaults
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-frontend -r -d 'Lines for the frontend.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-global -r -d 'Lines for HAProxy\'s global section.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-lines-sections -r -d 'Whole sections to add to HAProxy\'s configuration.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-memory-limit -r -d 'Memory for shoal and HAProxy, or off; auto is 3/4 of the machine\'s or cgroup\'s.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-proxy-protocol -x -a 'false true' -d 'Connections from proxy.trusted begin with a PROXY protocol header.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-roots-file -r -d 'Private CAs that clients trust, for shoal\'s own checks.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l proxy-routes -r -d 'Routes that win over those of tasks.'

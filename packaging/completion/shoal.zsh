@@ -228,6 +228,7 @@ _shoal() {
         '--proxy-lines-frontend[Lines for the frontend.]:value:_files' \
         '--proxy-lines-global[Lines for HAProxy'\''s global section.]:value:_files' \
         '--proxy-lines-sections[Whole sections to add to HAProxy'\''s configuration.]:value:_files' \
+        '--proxy-memory-limit[Memory for shoal and HAProxy, or off; auto is 3/4 of the machine'\''s or cgroup'\''s.]:value:_files' \
         '--proxy-proxy-protocol[Connections from proxy.trusted begin with a PROXY protocol header.]:value:(false true)' \
         '--proxy-roots-file[Private CAs that clients trust, for shoal'\''s own checks.]:value:_files' \
         '*--proxy-routes[Routes that win over those of tasks.]:value:_files' \

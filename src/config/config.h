@@ -307,6 +307,9 @@ struct AuthScheme {
 };
 using AuthSchemes = std::map<std::string, AuthScheme, std::less<>>;
 
+/// Below this, the proxy's processes at rest and a reload would leave no room for requests.
+inline constexpr std::uint64_t kMemoryLimitMin = std::uint64_t{256} << 20;
+
 struct Proxy {
   bool is_on = false;  // The role is proxy. `domains` and `routes` are for a sidecar with haproxy.route_map too.
   // Not set: off. Without an address: all of the host's.
@@ -324,6 +327,7 @@ struct Proxy {
   AuthSchemes auth;
   std::string error_pages;  // This is a directory, or empty.
   bool access_log = true;
+  std::optional<std::uint64_t> memory_limit;  // This is in bytes. Zero is "off", and no value is "auto".
   /// By the rest of the key behind "proxy.lines.", or "backend.NAME" for one backend.
   std::map<std::string, std::string, std::less<>> lines;
   // No settings: app/proxy/proxy_setup finds them out.

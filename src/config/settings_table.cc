@@ -21,6 +21,7 @@
 #include "config/trust.h"
 #include "config/values.h"
 #include "config/words.h"
+#include "route/option_values.h"
 
 namespace shoal::config {
 namespace {
@@ -40,6 +41,13 @@ std::string read_pool_name(std::string_view text, std::string& out) {
 std::string read_bool(std::string_view text, bool& out) {
   out = text == "true";
   return out || text == "false" ? std::string() : "is neither true nor false";
+}
+
+std::string read_memory_limit(std::string_view text, std::optional<std::uint64_t>& out) {
+  out = text == "off" ? 0 : route::bytes_of(text);
+  if (text == "auto" || text == "off" || out >= kMemoryLimitMin) return {};
+  return std::string(out ? "is less than 256M" : "is not a size") +
+         "; write a size such as 512M or 2G, or auto, or off";
 }
 
 std::string read_percent(std::string_view text, std::uint32_t& out) {
@@ -533,6 +541,10 @@ constexpr Setting kWrittenRows[] = {
     {.key = "proxy.access_log", .type = Type::kChoice, .concerns = Concerns::kProxy, .unit = kFalseOrTrue,
      .fallback = "true", .example = "false", .help = "Log each request to stdout.",
      .apply = &set_read<&read_bool, &Config::proxy, &Proxy::access_log>},
+    {.key = "proxy.memory_limit", .concerns = Concerns::kProxy, .unit = "SIZE", .fallback = "auto", .example = "\"512M\"",
+     .help = "Memory for shoal and HAProxy, or off; auto is 3/4 of the machine's or cgroup's.",
+     .apply = &set_read<&read_memory_limit, &Config::proxy, &Proxy::memory_limit>,
+     .reload = &reload_field<&Config::proxy, &Proxy::memory_limit>},
     {.key = "proxy.lines.global", .concerns = Concerns::kProxy, .unit = kLinesUnit, .otherwise = "none",
      .example = "\"nbthread 2\"", .help = "Lines for HAProxy's global section.", .apply = &set_lines,
      .reload = &reload_field<&Config::proxy, &Proxy::lines>},

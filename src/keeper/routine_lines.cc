@@ -65,9 +65,16 @@ std::string_view message_in(std::string_view line) {
   return line;
 }
 
+/// Older versions of HAProxy list their pools of memory when the sidecar makes them return what is free.
+bool lists_pools(std::string_view line) {
+  return line.starts_with("Dumping pools usage") || line.starts_with("  - Pool ") ||
+         (line.starts_with("Total: ") && line.find(" pools, ") != std::string_view::npos);
+}
+
 }  // namespace
 
 bool RoutineLines::is_routine(std::string_view line) {
+  if (lists_pools(line)) return true;
   const std::string_view message = message_in(line);
   if (message.starts_with(kMasterStops)) is_stopping_ = true;
   if (message.starts_with(kMasterLoaded)) is_stopping_ = false;

@@ -15,7 +15,9 @@
 #include "proxy/config_lines.h"
 #include "proxy/detours.h"
 #include "proxy/error_pages.h"
+#include "proxy/memory/admission.h"
 #include "proxy/route_rules.h"
+#include "route/option_values.h"
 
 namespace shoal::proxy {
 namespace {
@@ -112,6 +114,10 @@ std::string lines_of_backend(const Lines& lines, std::string_view name) {
   return std::string(shared).append(shared.empty() ? "" : "\n").append(own);
 }
 
+std::uint64_t own_buffer_bytes(const ConfigOptions& options) {
+  return asks_auth_servers(options.inputs.auth) ? 77824 : 69632;
+}
+
 class ConfigText : private ConfigLines {
  public:
   ConfigText(const ConfigOptions& options, const Lines& lines) : options_(options), lines_(lines) {}
@@ -123,6 +129,7 @@ class ConfigText : private ConfigLines {
     write_public_frontend();
     write_hand_over();
     write_own_backends();
+    if (budget_.bytes > 0) write_admission_table(*this);
     rules_.write_sections();
     const bool has_own_log = has_keyword(lines_for(lines_, "frontend"), "log log-format no capture");
     if (options_.has_lua) write_detours(options_, {has_own_log, shares_lua_}, *this);
@@ -148,6 +155,14 @@ class ConfigText : private ConfigLines {
                        [word](const auto& placed) { return mentions(placed.second, word); });
   }
 
+  /// A request can use each counter for only one table, so ours must not be one of the user's.
+  [[nodiscard]] std::string_view free_sticky_counter() const {
+    for (const std::string_view counter : {"sc2", "sc1", "sc0"}) {
+      if (!user_mentions(std::string("track-").append(counter))) return counter;
+    }
+    return {};
+  }
+
   void write_global() {
     section({"global"});
     line({"stats socket ", files_.admin_socket, " mode 600 level admin expose-fd listeners"});
@@ -157,6 +172,7 @@ class ConfigText : private ConfigLines {
            "hard-stop-after 24h   # Websockets outlive the reload for another service.", "tune.http.maxhdr 500",
            "tune.h2.max-concurrent-streams 250"});
     write_buffer_sizes();
+    if (budget_.bytes > 0) write_memory_limits(budget_, *this);
     // HAProxy can loop until its watchdog kills it if it pauses a request's rules after a script has slept.
     lines({".if version_atleast(3.2)", "tune.max-rules-at-once 100000", ".endif"});
     lines({".if version_atleast(3.4)", "tune.bufsize.small 4096   # The copy of a usual request fits.", ".endif"});
@@ -187,7 +203,8 @@ class ConfigText : private ConfigLines {
   /// fit into that reserve. HAProxy's default is 1 kB.
   void write_buffer_sizes() {
     const bool adds_tokens = asks_auth_servers(options_.inputs.auth);
-    line({"tune.bufsize ", adds_tokens ? "77824" : "69632", "    # A request's or a response's headers have to fit."});
+    line({"tune.bufsize ", std::to_string(own_buffer_bytes(options_)),
+          "    # A request's or a response's headers have to fit."});
     if (!mentions(lines_for(lines_, "global"), "tune.bufsize"))
       line({"tune.maxrewrite ", adds_tokens ? "16384" : "8192"});
   }
@@ -222,6 +239,7 @@ class ConfigText : private ConfigLines {
     section({"# The retries, the hold and the hand-over are explained in docs/haproxy.md.\n",
              "defaults shoal_service from shoal_common"});
     lines({"balance roundrobin", "http-reuse safe"});
+    if (budget_.bytes > 0) write_admission_rules(free_sticky_counter(), *this);
     write_retries();
     lines({".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
     if (user_mentions("timeout")) line({"http-request set-timeout server 1h if ", kIsGrpc});
@@ -487,6 +505,7 @@ class ConfigText : private ConfigLines {
   // With a copy of the scripts for each thread, requests do not wait for HAProxy's one lock on Lua. But HAProxy 2.6
   // cannot run both kinds of script for one request, so ours must be shared if the user's are, or may be after editing.
   const bool shares_lua_ = options_.is_for_editing || has_keyword(lines_for(lines_, "global"), "lua-load");
+  const MemoryBudget budget_ = memory_budget(options_, lines_);
   RouteRules rules_{options_, *this};
 };
 
@@ -536,6 +555,16 @@ std::map<std::string, std::string> side_files(const ConfigOptions& options) {
     if (name != kMaintenancePageName && is_given) out[path] = page->second;
   }
   return out;
+}
+
+MemoryBudget memory_budget(const ConfigOptions& options, const Lines& lines) {
+  MemoryBudget budget{options.is_for_editing ? 0 : options.memory_bytes, own_buffer_bytes(options)};
+  for (std::string_view rest = lines_for(lines, "global"); !rest.empty();) {
+    std::string_view line = take_until(rest, '\n');
+    if (take_word(line) != "tune.bufsize") continue;
+    if (const auto bytes = route::bytes_of(take_word(line, " \t\r\"'#")); bytes > 0U) budget.buffer_bytes = *bytes;
+  }
+  return budget;
 }
 
 bool has_own_persistence(const Lines& lines, std::string_view backend) {

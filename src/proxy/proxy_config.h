@@ -12,6 +12,7 @@
 
 #include "base/endpoint.h"
 #include "config/config.h"
+#include "proxy/memory/budget.h"
 
 namespace shoal::proxy {
 
@@ -101,8 +102,11 @@ struct ConfigOptions {
   std::string default_certificate{};
   bool expects_proxy_protocol = false;
   Inputs inputs{};
+  std::uint64_t memory_bytes = 0;  // This is the budget from proxy.memory_limit, or zero.
 };
 
+/// A copy for editing has no budget, because it runs with a plain sidecar, which would not update the limits.
+[[nodiscard]] MemoryBudget memory_budget(const ConfigOptions& options, const Lines& lines);
 /// Returns the contents of the files that the template refers to and that depend on `options`, by their paths.
 [[nodiscard]] std::map<std::string, std::string> side_files(const ConfigOptions& options);
 /// Returns true if the user's lines give the backend a persistence of their own, so that `sticky` has no effect there.

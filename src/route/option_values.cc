@@ -54,21 +54,6 @@ bool is_reserved_header(std::string_view name) {
                                                          "transfer-encoding", "upgrade", "proxy-connection"});
 }
 
-std::optional<std::uint64_t> bytes_of(std::string_view text) {
-  constexpr std::uint64_t kBytesMax = std::uint64_t{1} << 50;
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc()) return std::nullopt;
-  const std::string unit = in_lower_case(without_spaces(text.substr(static_cast<std::size_t>(end - text.data()))));
-  std::size_t shift = 0;
-  if (!is_among(unit, {"", "b"})) {
-    const std::size_t index = in_lower_case(kSizeUnits).find(unit[0]);
-    if (index == std::string::npos || !is_among(unit.substr(1), {"", "b", "i", "ib"})) return std::nullopt;
-    shift = 10 * (index + 1);
-  }
-  return number <= kBytesMax >> shift ? std::optional(number << shift) : std::nullopt;
-}
-
 std::string range_text(const Cidr& range) {
   std::array<std::uint8_t, 16> bytes{};
   const Bytes raw = range.addr.raw();
@@ -156,6 +141,21 @@ std::string parse_range(std::string_view text, std::string& value) {
 std::string parse_message(std::string_view text, std::string& value) {
   value = text;
   return is_utf8(text) ? "" : "is not UTF-8";
+}
+
+std::optional<std::uint64_t> bytes_of(std::string_view text) {
+  constexpr std::uint64_t kBytesMax = std::uint64_t{1} << 50;
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc()) return std::nullopt;
+  const std::string unit = in_lower_case(without_spaces(text.substr(static_cast<std::size_t>(end - text.data()))));
+  std::size_t shift = 0;
+  if (!is_among(unit, {"", "b"})) {
+    const std::size_t index = in_lower_case(kSizeUnits).find(unit[0]);
+    if (index == std::string::npos || !is_among(unit.substr(1), {"", "b", "i", "ib"})) return std::nullopt;
+    shift = 10 * (index + 1);
+  }
+  return number <= kBytesMax >> shift ? std::optional(number << shift) : std::nullopt;
 }
 
 std::string parse_size(std::string_view text, std::string& value) {

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -30,6 +32,8 @@ inline constexpr std::string_view kDefaultMaintenanceMessage = "This service is 
 [[nodiscard]] std::string parse_auth_name(std::string_view text, std::string& value);
 [[nodiscard]] std::string parse_timeout(std::string_view text, std::string& value);
 
+/// Returns the number of bytes in a size such as "500K" or "2G".
+[[nodiscard]] std::optional<std::uint64_t> bytes_of(std::string_view text);
 [[nodiscard]] bool is_header_name(std::string_view text);
 
 [[nodiscard]] Values all_of_both(const Values& one, const Values& other);

@@ -36,6 +36,8 @@ app_proxy_sources = files(
   'haproxy/proxy_reloads.cc',
   'haproxy/publisher.cc',
   'haproxy/withheld_variables.cc',
+  'memory/memory_guard.cc',
+  'memory/proxy_processes.cc',
   'routes/known_peers.cc',
   'routes/mixed_backend_watch.cc',
   'routes/route_service.cc',

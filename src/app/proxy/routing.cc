@@ -57,6 +57,7 @@ void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteServic
   known_peers_ = std::make_unique<KnownPeers>(loop_, config_);
   if (is_cold_start_pending(config_)) cold_start_ = std::make_unique<ColdStart>(loop_, config_, log_, gossip_, core);
   auth_ = std::make_unique<AuthWatch>(loop_, config_, log_, *route_service_, *reloads_);
+  memory_ = std::make_unique<MemoryGuard>(loop_, config_, log_, core, *reloads_);
   serve_passwords();
   if (config_.proxy.https) {
     https_ = std::make_unique<HttpsService>(
@@ -111,6 +112,7 @@ void Routing::poll(bool awaits_etcd) {
   if (gossip_.is_on()) peers_.poll();
   if (reloads_ == nullptr) return;
   reloads_->poll();
+  memory_->poll();
   if (has_caught_up()) tables_.poll(loop_.now());
   if (https_ == nullptr) return;
   https_->poll();
@@ -135,6 +137,7 @@ void Routing::close() {
   is_closed_ = true;
   if (route_service_ != nullptr) route_service_->close();
   if (reloads_ != nullptr) reloads_->close();
+  if (memory_ != nullptr) memory_->close();
   if (auth_ != nullptr) auth_->close();
   if (passwords_ != nullptr) passwords_->close();
   if (https_ != nullptr) https_->close();
@@ -268,6 +271,11 @@ void Routing::amend(admin::BackendShares& shares) const {
                       std::any_of(route_service_->routes().begin(), route_service_->routes().end(), is_sticky);
 }
 
+void Routing::amend(admin::SidecarStatus& status) const {
+  if (memory_ == nullptr) return;
+  for (admin::ProxyRow& row : status.proxies) row.old_processes = std::max(row.old_processes, memory_->old_processes());
+}
+
 void Routing::add_blockers(admin::Blockers& out) const {
   route_service_->add_blockers(out);
   if (reloads_ != nullptr) reloads_->add_blockers(out);
@@ -292,6 +300,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   if (reloads_ != nullptr) status::add_lockout_findings(all, router_, reloads_->inputs().auth, out);
   if (auth_ != nullptr) auth_->find_trouble(out);
   if (passwords_ != nullptr) passwords_->find_trouble(out);
+  if (memory_ != nullptr) memory_->find_trouble(out);
   route_service_->mixed_backends().find_trouble(out);
   if (reloads_ != nullptr && has_caught_up()) tables_.find_trouble(out);
   if (https_ != nullptr) https_report().find_trouble(out);
@@ -307,6 +316,7 @@ void Routing::measure(admin::Exposition& out) const {
   }
   out.gauge("shoal_route_tasks_refused", "Tasks with a route that is refused.");
   out.value(route_service_->refused_tasks());
+  if (memory_ != nullptr) memory_->measure(out);
   if (https_ != nullptr) https_report().measure(out);
 }
 

@@ -11,12 +11,14 @@
 #include "admin/api_dispatcher.h"
 #include "admin/servers.h"
 #include "admin/shares.h"
+#include "admin/status.h"
 #include "app/control/report_responder.h"
 #include "app/proxy/auth/auth_watch.h"
 #include "app/proxy/auth/password_server.h"
 #include "app/proxy/certificates/https_service.h"
 #include "app/proxy/cold_start.h"
 #include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/memory/memory_guard.h"
 #include "app/proxy/routes/known_peers.h"
 #include "app/proxy/routes/route_peers.h"
 #include "app/proxy/routes/route_service.h"
@@ -72,6 +74,8 @@ class Routing final : public RouteOwner {
   // The next two methods add to the sidecar's reports what only the routes can tell.
   void amend(std::vector<admin::Server>& servers) const;
   void amend(admin::BackendShares& shares) const;
+  /// Counts all old HAProxy processes of `shoal proxy`, of which the sidecar itself tracks only a few.
+  void amend(admin::SidecarStatus& status) const;
   void add_blockers(admin::Blockers& out) const;
   /// Repeats the handshakes and the probes of authentication servers that the findings rest on, and then calls `done`.
   void prepare_findings(const std::function<void()>& done);
@@ -106,6 +110,7 @@ class Routing final : public RouteOwner {
   std::unique_ptr<AuthWatch> auth_;            // This is null except in `shoal proxy`.
   std::unique_ptr<PasswordServer> passwords_;  // This is null until proxy.auth has passwords.
   std::unique_ptr<KnownPeers> known_peers_;    // This is null except in `shoal proxy`.
+  std::unique_ptr<MemoryGuard> memory_;        // This is null except in `shoal proxy`.
   std::unique_ptr<ColdStart> cold_start_;      // This is null unless HAProxy has waited for this sidecar.
   const route::Routes* seen_routes_ = nullptr;
   bool is_closed_ = false;

@@ -80,6 +80,7 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
   status::fill_rules(*core_, status);
   for (admin::RuleRow& rule : status.rules) rule.is_from_settings = shares_.is_from_settings(rule.backend);
   status::fill_proxies(*core_, proxy_facts(now), status);
+  if (routing_ != nullptr) routing_->amend(status);
   configs_.fill(status);
 }
 

@@ -59,6 +59,14 @@ bool same_command(pid_t one, pid_t other) {
   return first.substr(0, first.find('\0')) == second.substr(0, second.find('\0'));
 }
 
+std::uint64_t resident_bytes_of(pid_t pid) {
+  const std::string pages = text_of(pid, "statm");  // "size resident shared ...", in pages.
+  std::string_view fields = pages;
+  skip_fields(fields, 1);
+  std::uint64_t resident = 0;
+  return read_number(take_word(fields), resident) ? resident * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) : 0;
+}
+
 }  // namespace
 
 std::string text_of(pid_t pid, const char* file) {
@@ -192,6 +200,15 @@ Duration processor_time_of(pid_t pid) {
   return Duration(1s) / ::sysconf(_SC_CLK_TCK) * sum;
 }
 
+ProcessFootprint footprint_of(pid_t pid) {
+  ProcessFootprint out;
+  const std::string stat = text_of(pid, "stat");
+  std::string_view rest = std::string_view(stat).substr(stat.rfind(')') + 1);
+  skip_fields(rest, 19);
+  if (read_number(take_word(rest), out.start_ticks)) out.resident_bytes = resident_bytes_of(pid);
+  return out;
+}
+
 OwnUsage own_usage() {
   OwnUsage out;
   rusage usage{};
@@ -201,13 +218,7 @@ OwnUsage own_usage() {
     };
     out.processor = of(usage.ru_utime) + of(usage.ru_stime);
   }
-  // "size resident shared ...", in pages.
-  const std::string pages = text_of(::getpid(), "statm");
-  std::string_view fields = pages;
-  skip_fields(fields, 1);
-  if (std::uint64_t resident = 0; read_number(take_word(fields), resident)) {
-    out.resident_bytes = resident * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  }
+  out.resident_bytes = resident_bytes_of(::getpid());
   return out;
 }
 

@@ -50,6 +50,12 @@ void in_directory_of(pid_t pid, const std::function<void()>& f);
 /// Returns the processor time of the process, and of the children that it has waited for.
 [[nodiscard]] Duration processor_time_of(pid_t pid);
 
+struct ProcessFootprint {
+  std::uint64_t start_ticks = 0;     // This is when the process started, in clock ticks since the boot.
+  std::uint64_t resident_bytes = 0;  // This is zero if the process has exited.
+};
+[[nodiscard]] ProcessFootprint footprint_of(pid_t pid);
+
 struct OwnUsage {
   Duration processor{};  // Of this process alone, in user mode and in the kernel.
   std::uint64_t resident_bytes = 0;

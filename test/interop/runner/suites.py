@@ -38,8 +38,8 @@ SUBJECTS = {
 # `test/run --release` runs these suites, with whichever versions of the programs are installed.
 ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
 CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms", "third-party")
-LONG_HOMES = ("long-deploys", "long-options", "long-pairs", "long-platforms", "long-rollouts", "long-switches",
-              "long-twin", "long-variations", "long-zoo")
+LONG_HOMES = ("long-deploys", "long-memory", "long-options", "long-pairs", "long-platforms", "long-rollouts",
+              "long-switches", "long-twin", "long-variations", "long-zoo")
 
 # These tests measure the release build's memory or allocations, or depend on its size.
 MEASURING = "footprint idle process_limits".split()
@@ -50,7 +50,7 @@ ZERO_FAILURE = "churn etcd_walk hand_over many_services old_process reload zero_
 AGAIN = {
     # The tests of ACME are repeated because lego's flags and files differ between versions.
     "newest": [*ZERO_FAILURE, "acme_challenges", "acme_recovery", "inheritance", "option_bounds"],
-    "experimental": "answers first_https hand_over many_services option_bounds reference zero_drop".split(),
+    "experimental": "answers first_https hand_over many_services memory option_bounds reference zero_drop".split(),
     # Together these cover most of src/app, which unit tests do not reach.
     "sanitized": """attach certificates etcd_sidecar option_bounds reread rotation route_peers share_stops
         status""".split(),

@@ -104,7 +104,7 @@ TEST_CASE("every setting of the list reaches its field") {
            "[haproxy.backend.web]\nshare = 'v=3 5%'\n"
            "eject = false\nmembers = \"10.0.0.0/8\"\nserver_options = \"check\"\nlines = 'f'\n"
            "[proxy]\ndomains = 'a.com'\nroutes = 'a.com web'\nroots_file = '/r'\nerror_pages = '/e'\nauth.a = 'basic "
-           "/u'\n"
+           "/u'\nmemory_limit = '1G'\n"
            "lines = { global = 'a', defaults = 'b', frontend = 'c', backend = 'd', sections = 'cache e' }\n"),
       in_force);
   CHECK(changes.waiting.empty());

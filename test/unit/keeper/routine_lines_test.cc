@@ -19,6 +19,14 @@ TEST_CASE("a reload and a change of state are routine, and a failure is not") {
   }
 }
 
+TEST_CASE("the list of pools that SIGQUIT causes is routine") {
+  RoutineLines lines;
+  CHECK(lines.is_routine("Dumping pools usage. Use SIGQUIT to flush them."));
+  CHECK(lines.is_routine("  - Pool trash (69664 bytes) : 2 allocated (139328 bytes), 2 used"));
+  CHECK(lines.is_routine("Total: 19 pools, 6329416 bytes allocated, 6329416 used (~564056 by thread caches)."));
+  CHECK_FALSE(lines.is_routine("Total: 19"));
+}
+
 TEST_CASE("a command that misses an exiting worker is routine, and a reload without the old sockets is not") {
   RoutineLines lines;
   CHECK(lines.is_routine("[WARNING]  (7) : Failed to transfer socket"));

@@ -7,6 +7,7 @@ unit_proxy_sources = files(
   'error_pages_test.cc',
   'haproxy_variables_test.cc',
   'listeners_test.cc',
+  'memory_test.cc',
   'password_queue_test.cc',
   'proxy_config_test.cc',
 )

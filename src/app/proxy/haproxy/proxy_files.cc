@@ -29,6 +29,11 @@ std::optional<std::string> socket_off_remote_mount(const std::string& dir, const
   return is_ours ? std::optional(local + "/" + std::to_string(hash64(as_bytes(dir))) + suffix) : std::nullopt;
 }
 
+std::string kernel_text(const std::string& path) {
+  const Result<std::string> text = reactor::read_file(path, kStateFileSizeMax);
+  return text.ok() ? text.value() : "";
+}
+
 }  // namespace
 
 Result<void> update_file(const std::string& path, std::string_view text, mode_t mode) {
@@ -89,7 +94,8 @@ proxy::ConfigOptions config_options(const config::Config& config, const proxy::I
           .has_access_log = settings.access_log,
           .answers_challenges = !config.acme.email.empty(),
           .expects_proxy_protocol = settings.expects_proxy_protocol,
-          .inputs = inputs};
+          .inputs = inputs,
+          .memory_bytes = settings.memory_limit ? *settings.memory_limit : proxy::default_budget_bytes(kernel_text)};
 }
 
 route::Router::Rules router_rules(const config::Config& config) {

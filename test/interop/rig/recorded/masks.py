@@ -10,6 +10,7 @@ JSON_FIELDS = r'(?:[^"{}]|"(?:[^"\\]|\\.)*")*'
 VARYING_NUMBERS = """age_ms answered_ms commands compared_ms counting_id elapsed_ms highest next pid reconnects
     replacements up_ms uptime_ms""".split()
 VARYING_METRICS = r"""process_\w+ \w+_seconds_(?:bucket|sum|count) \w+_timestamp_seconds shoal_accept_queue_highest
+    shoal_proxy_memory_\w+
     shoal_gossip_(?:health_score|\w+_total) shoal_haproxy_(?:commands|reconnects|restarts_observed)_total""".split()
 VARYING_COLUMNS = {"ANSWERED": f"{AGE} ago", "HAPROXY": r"\d\S+", "PID": r"\d+", "RECONCILED": AGE,
                    "RTT": r"-|[\d.]+ms", "SENT": r"\d+"}

@@ -1,0 +1,95 @@
+// MemoryGuard keeps `shoal proxy` within its budget of memory (proxy/memory/budget.h). Each round has these steps:
+//
+//   1. Measure the proxy's processes, and end old ones if necessary.
+//   2. Ask HAProxy for `show info`, unless it has been idle.
+//   3. Ask for the backends' loads if there are many requests, and for the requests themselves if memory is critical.
+//   4. Send the new limits, and end stalled transfers.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "admin/exposition.h"
+#include "admin/findings.h"
+#include "app/proxy/haproxy/cli_session.h"
+#include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/memory/proxy_processes.h"
+#include "proxy/memory/admission.h"
+
+namespace shoal::app {
+
+class MemoryGuard {
+ public:
+  /// All references must outlive this object.
+  MemoryGuard(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
+              const ProxyReloads& reloads);
+
+  /// Call this after each iteration of the event loop.
+  void poll();
+  void close();
+
+  [[nodiscard]] std::uint32_t old_processes();
+  void find_trouble(std::vector<admin::Finding>& out) const;
+  void measure(admin::Exposition& out) const;
+
+ private:
+  /// Holds what the guard knows about the current HAProxy process.
+  struct Steered {
+    proxy::Admission admission;
+    std::uint64_t pool_bytes = 0;  // This includes the parts of buffers that are not resident yet.
+    std::uint64_t tasks = 0;       // Each connection and each request has a task.
+    std::uint64_t connections = 0;
+    std::uint64_t peak_pool_bytes = 0;  // The two peaks are those since the last trim.
+    std::uint64_t peak_tasks = 0;
+    Duration asked_processor_time{};  // These two are the values at the last question.
+    std::uint64_t asked_used_bytes = 0;
+    Instant since{};
+    Instant silent_since = kNever;
+    bool has_answered = false;
+    std::vector<std::string> ended_sessions;  // These are the stalled transfers that the last round has chosen.
+    bool has_loads = false;
+    bool is_refusing = false;
+    bool holds_connections = false;
+  };
+  struct Trouble {
+    Instant until;
+    Instant logged_at;
+    admin::Finding finding;
+  };
+  using Step = void (MemoryGuard::*)(const std::vector<std::string>& replies);
+
+  void begin_round();
+  [[nodiscard]] bool has_freed_much() const;
+  void trim_all();
+  void end_old_processes();
+  void ask(std::vector<std::string> commands, Step next);
+  void on_silence(const Error& error);
+  void on_info(const std::vector<std::string>& replies);
+  void on_loads(const std::vector<std::string>& replies);
+  void send_limits(const proxy::BackendLoads& loads, std::string_view sessions);
+  void on_sent(const std::vector<std::string>& /*replies*/) { session_.close(); }
+  [[nodiscard]] std::uint64_t used_bytes() const;
+  [[nodiscard]] bool is_critical() const { return used_bytes() >= budget_.critical_bytes(); }
+  [[nodiscard]] std::string usage_text() const;
+  /// Records a finding for `shoal doctor`. Returns true if it is time to log it.
+  bool note(const std::string& backend, const std::string& seen, std::string_view impact);
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  Log& log_;
+  const sidecar::Core& core_;
+  const ProxyReloads& reloads_;
+  CliSession session_;
+  reactor::Timer timer_;
+  ProxyProcesses processes_;
+  proxy::MemoryBudget budget_;
+  Steered steered_;
+  std::uint64_t last_used_bytes_ = 0;
+  Instant trimmed_at_{};
+  bool may_end_ = false;  // This is true if the round's measurement includes no memory that a trim would return.
+  std::map<std::string, Trouble> troubles_;  // The key is the finding's text.
+};
+
+}  // namespace shoal::app

@@ -1,0 +1,51 @@
+// Derives the proxy's limits from its budget of memory, which covers the resident memory of all its processes.
+//
+// A request costs between 7 kB (an idle websocket) and 300 kB (a download to a client that has stalled), and nobody can
+// tell in advance which it will be. A fixed limit on requests would therefore be either unsafe or far too low. Instead,
+// the sidecar measures the memory, and tells HAProxy how many more requests would fit if each cost the most:
+//
+//   below 75% of the budget   Each backend may add as many requests as fit up to that mark (admission.h).
+//   from 75%, "short"         Each backend may have only a few more requests than it had before.
+//   from 85%, "critical"      New connections wait, and old processes or stalled transfers are ended (relief.h).
+//   near 100%                 HAProxy gets no more buffers, so all requests wait. This needs no sidecar.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace shoal::proxy {
+
+inline constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
+
+struct MemoryBudget {
+  std::uint64_t bytes = 0;         // Zero means that the proxy has no budget.
+  std::uint64_t buffer_bytes = 0;  // This is HAProxy's tune.bufsize.
+
+  [[nodiscard]] std::uint64_t short_bytes() const { return critical_bytes() - bytes / 10; }
+  /// In a small budget, both marks are lower than their percentages, so that a reload still fits.
+  [[nodiscard]] std::uint64_t critical_bytes() const;
+  /// Returns what a stalled download over TLS costs.
+  [[nodiscard]] std::uint64_t request_bytes() const;
+  /// Returns how many requests a backend may add while the proxy uses `used_bytes`. The result is never zero.
+  [[nodiscard]] std::uint64_t room(std::uint64_t used_bytes) const;
+  /// Returns the room of a HAProxy process that has not yet heard from the sidecar.
+  [[nodiscard]] std::uint64_t first_room() const;
+  /// Returns the value for tune.buffers.limit.
+  [[nodiscard]] std::uint64_t buffers_max() const;
+  /// Returns the number of streams per HTTP/2 connection for HAProxy 3.1 and newer, where a single upload may fill one
+  /// buffer for each stream that its connection could have.
+  [[nodiscard]] std::uint64_t h2_streams_max() const;
+};
+
+/// Returns the text of a file, or an empty string if it cannot be read.
+using FileReader = std::function<std::string(const std::string& path)>;
+/// Returns three quarters of the memory of the machine, or of the tightest cgroup around this process. The rest is for
+/// the kernel's socket buffers and for other programs. Returns zero if neither size can be read.
+[[nodiscard]] std::uint64_t default_budget_bytes(const FileReader& read);
+
+/// Returns a size as the setting proxy.memory_limit takes it, such as "512M".
+[[nodiscard]] std::string mebibytes_text(std::uint64_t bytes);
+
+}  // namespace shoal::proxy

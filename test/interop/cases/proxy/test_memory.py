@@ -1,0 +1,246 @@
+"""Tests that `shoal proxy` stays within proxy.memory_limit, while a second service keeps answering.
+
+The ordinary tests use small budgets. Those of the suite long-memory use 512M, and loads that would need a gigabyte."""
+import collections
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import time
+
+from rig import PROGRAMS, PYTHON, check, children_of, hold_true, test, wait_until
+from rig.proxy.crowd import Crowd, MemoryWatch, resident_mib
+from rig.proxy.proxy import Proxy, serving_task
+
+CROWDED, OTHER = "crowded.localhost", "other.localhost"
+IS_FULL = "a backend has as many requests as fit into memory, so further ones get 503"
+ENDS_PROCESS = "memory is short, so the oldest HAProxy process is ended with its connections"
+RESTARTS = "HAProxy has run out of memory and answers nobody, so it is restarted"
+ENDS_TRANSFERS = "memory is nearly spent, so stalled transfers are ended"
+# Otherwise the kernel would take gigabytes for the stalled transfers, and then slow down all TCP on the machine.
+SMALL_SOCKETS = "\n".join(f"tune.{buffer}.{side} 131072" for buffer in ("sndbuf", "rcvbuf")
+                          for side in ("client", "server"))
+
+
+class Site:
+    """Runs a proxy with a service for the crowd, and a second service."""
+
+    def __init__(self, scene, limit_mib):
+        self.scene, self.limit_mib = scene, limit_mib
+        self.proxy = Proxy(scene, https=True, more={
+            "proxy": {"memory_limit": f"{limit_mib}M", "access_log": False, "ca": "local",
+                      "lines": {"global": SMALL_SOCKETS}},
+            "log": {"level": "info"}})
+        self.task = serving_task(scene, self.proxy, "crowded", CROWDED, backend="crowded", drain_timeout="1s",
+                                 route_option=["plain_http=true"],
+                                 more={"worker": {"command": [PYTHON, f"{PROGRAMS}/crowd_worker.py"]}})
+        serving_task(scene, self.proxy, "other", OTHER, backend="other", route_option=["plain_http=true"])
+        wait_until(self.shakes_hands, 30, "a certificate", every=0.2)
+
+    def shakes_hands(self):
+        with contextlib.suppress(OSError), self.crowd(tls=True) as crowd:
+            return bool(crowd.connect())
+
+    def crowd(self, tls=False):
+        return Crowd(self.proxy.https_port if tls else self.proxy.http_port, CROWDED, tls)
+
+    @contextlib.contextmanager
+    def within_budget(self, load, linger=5):
+        """Checks the memory and the second service during the `with` block, and for `linger` seconds after it."""
+        with MemoryWatch(self.proxy, OTHER) as watch:
+            yield
+            hold_true(self.proxy.running, linger, "the proxy runs")
+        self.scene.say(f"{load}: {watch.peak_mib} of {self.limit_mib} MiB, and {self.requests()} open requests")
+        check(watch.peak_mib < self.limit_mib, f"{load}: the proxy takes {watch.peak_mib} of {self.limit_mib} MiB")
+        check(set(watch.answers) == {"other"}, f"{load}: the second service's clients get {dict(watch.answers)}")
+
+    def requests(self):
+        return int(re.search(r"(?m)^crowded,BACKEND,\d*,\d*,(\d+)", self.proxy.tell("show stat -1 2 -1"))[1])
+
+    def connections_max(self):
+        return int(re.search(r"Hard_maxconn: (\d+)", self.proxy.tell("show info"))[1])
+
+    def reload(self):
+        before = self.proxy.haproxy_pid()
+        self.proxy.signal(signal.SIGHUP)
+        wait_until(lambda: self.proxy.haproxy_pid() != before, 60, "the reload", every=0.1)
+
+    def reload_with_websockets(self, crowd, count):
+        for _ in range(count):
+            crowd.open_websockets(1)
+            self.reload()
+
+    def old_processes(self):
+        """Returns the number that the proxy reports."""
+        return self.proxy.get("/v1/status")["sidecar"]["proxies"][0]["old_processes"]
+
+    def has_logged(self, event):
+        return event in self.proxy.log.text()
+
+    def signal_worker(self, number):
+        for pid in children_of(self.task.pid):
+            if b"crowd_worker" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes():
+                os.kill(pid, number)
+
+    def fill(self, crowd, path, count):
+        """Sends requests until `count` are open. Those that come before the proxy has raised the limit are refused."""
+        wait_until(lambda: crowd.get(50, path) or self.requests() >= count, 90, f"{count} open requests", every=0.2)
+
+    def in_batches(self, count, open_some):
+        """Calls `open_some` with numbers that add up to `count`. If the limit on descriptors allows one HAProxy process
+        fewer connections than that, HAProxy is reloaded in between."""
+        most = self.connections_max() - 500
+        for done in range(0, count, most):
+            if done:
+                self.reload()
+            open_some(min(most, count - done))
+
+
+def check_stalled_downloads(site, count):
+    with site.crowd() as crowd:
+        with site.within_budget(f"{count} stalled downloads"):
+            crowd.get(count, "/download")
+        check(site.requests() > site.limit_mib * 0.8, f"only {site.requests()} downloads were admitted")
+        check(site.has_logged(IS_FULL), "the log does not mention the refusals")
+    wait_until(lambda: resident_mib(site.proxy) < 100, 30, "the memory to return")
+    check(site.proxy.client.who(CROWDED) == "crowd", "the service does not answer afterwards")
+
+
+def check_reloads(site, count):
+    with site.crowd() as crowd:
+        with site.within_budget(f"{count} reloads"):
+            site.reload_with_websockets(crowd, count)
+        echoing = crowd.echoing()
+        check(echoing == sorted(echoing) and not echoing[0] and echoing[-3], f"these websockets are open: {echoing}")
+        check(site.old_processes() == sum(echoing), f"{site.old_processes()} old processes, not {sum(echoing)}")
+        check(site.proxy.log.text().count(ENDS_PROCESS) == count - sum(echoing), "the log lacks an ended process")
+
+
+@test(seconds=120)
+def test_memory_stalled_downloads_leave_room_for_another_service(scene):
+    check_stalled_downloads(Site(scene, 256), 1000)
+
+
+@test(seconds=120)
+def test_memory_admits_many_more_requests_if_they_are_cheap(scene):
+    site = Site(scene, 256)
+    with site.crowd() as crowd, site.within_budget("websockets and long polls", linger=1):
+        crowd.open_websockets(2000)
+        # Fewer than 500 stalled downloads would fit.
+        site.fill(crowd, "/poll", 2000 + 800)
+
+
+@test(seconds=180)
+def test_memory_ends_stalled_transfers_that_have_grown_after_their_admission(scene):
+    site = Site(scene, 256)
+    # HAProxy 2.6 keeps the buffers of an ended download until its client has read them, so it gets fewer.
+    frees_at_once = "Version: 2." not in site.proxy.tell("show info")
+    with site.crowd() as websockets, site.crowd() as crowd:
+        websockets.open_websockets(20)
+        site.fill(crowd, "/late", 1000)
+        with site.within_budget("late downloads"):
+            for _ in range(50):
+                if site.has_logged(ENDS_TRANSFERS) and not frees_at_once:
+                    break
+                site.signal_worker(signal.SIGUSR1)
+                time.sleep(0.3)
+        check(site.has_logged(ENDS_TRANSFERS), "the log does not mention the ended transfers")
+        check(all(websockets.echoing()), "idle websockets were closed")
+
+
+@test(seconds=180)
+def test_memory_stays_within_the_budget_if_all_requests_grow_at_once(scene):
+    site = Site(scene, 256)
+    with site.crowd() as crowd:
+        site.fill(crowd, "/late", 1000)
+        with MemoryWatch(site.proxy, OTHER) as watch:
+            # While the sidecar is suspended, only HAProxy's own limit protects the machine.
+            os.kill(sidecar := site.proxy.sidecar_pid, signal.SIGSTOP)
+            site.signal_worker(signal.SIGUSR2)
+            time.sleep(3)
+            os.kill(sidecar, signal.SIGCONT)
+            wait_until(lambda: site.has_logged(RESTARTS) or site.has_logged(ENDS_TRANSFERS), 60, "relief")
+            answered = watch.answers["other"]
+            wait_until(lambda: watch.answers["other"] > answered + 5, 40, "the second service's answers")
+        scene.say(f"{watch.peak_mib} MiB, and {'a' if site.has_logged(RESTARTS) else 'no'} restart")
+        check(watch.peak_mib < 256, f"the proxy takes {watch.peak_mib} MiB")
+
+
+@test(seconds=180)
+def test_memory_ends_the_oldest_processes_when_it_is_short(scene):
+    check_reloads(Site(scene, 256), 20)
+
+
+@test(seconds=120)
+def test_memory_keeps_and_counts_all_old_processes_while_there_is_enough(scene):
+    site = Site(scene, 2048)
+    with site.crowd() as crowd:
+        site.reload_with_websockets(crowd, 7)
+        wait_until(lambda: site.old_processes() == 7, 10, "7 old processes in the status")
+        check(all(crowd.echoing()), "a websocket was closed")
+    wait_until(lambda: site.old_processes() == 0, 20, "the end of the old processes")
+
+
+@test(seconds=300, home="long-memory")
+def test_memory_of_512m_with_4000_stalled_downloads(scene):
+    check_stalled_downloads(Site(scene, 512), 4000)
+
+
+@test(seconds=300, home="long-memory")
+def test_memory_of_512m_with_15000_long_polls(scene):
+    site = Site(scene, 512)
+    with site.crowd() as crowd, site.within_budget("15,000 long polls"):
+        site.in_batches(15000, lambda count: crowd.get(count, "/poll"))
+
+
+@test(seconds=300, home="long-memory")
+def test_memory_of_512m_with_40_uploads_over_http2(scene):
+    site = Site(scene, 512)
+    with site.crowd(tls=True) as crowd:
+        with site.within_budget("40 uploads"):
+            crowd.upload_h2(40)
+        check(site.requests() == 40, f"only {site.requests()} uploads are left")
+
+
+@test(seconds=300, home="long-memory")
+def test_memory_of_512m_with_200_uploads_over_http2(scene):
+    site = Site(scene, 512)
+    with site.crowd(tls=True) as crowd, site.within_budget("200 uploads"):
+        crowd.upload_h2(200)
+
+
+@test(seconds=300, home="long-memory")
+def test_memory_of_512m_with_many_waiting_requests_over_http2(scene):
+    site = Site(scene, 512)
+    for connections in (16, 64):
+        with site.crowd(tls=True) as crowd, site.within_budget(f"{connections} connections with 250 requests"):
+            crowd.get_h2(connections, 250, "/poll")
+
+
+@test(seconds=1200, home="long-memory")
+def test_memory_of_512m_with_300_reloads(scene):
+    check_reloads(Site(scene, 512), 300)
+
+
+@test(seconds=300, home="long-memory")
+def test_memory_of_512m_with_10000_idle_websockets(scene):
+    site = Site(scene, 512)
+    for tls in (False, True):
+        with site.crowd(tls) as crowd:
+            with site.within_budget(f"10,000 websockets{' over TLS' * tls}"):
+                site.in_batches(10000, crowd.open_websockets)
+                if site.old_processes() == 0:
+                    site.reload()
+            echoing = collections.Counter(crowd.echoing())
+            check(echoing == {True: 10000}, f"only {echoing[True]} websockets work")
+        wait_until(lambda: site.old_processes() == 0, 60, "the end of the old processes")
+
+
+@test(seconds=300, home="long-memory")
+def test_memory_of_4g_keeps_60_old_processes(scene):
+    site = Site(scene, 4096)
+    with site.crowd() as crowd:
+        site.reload_with_websockets(crowd, 60)
+        check(all(crowd.echoing()), "a websocket was closed")
+        wait_until(lambda: site.old_processes() == 60, 10, "60 old processes in the status")
