@@ -6,7 +6,7 @@
 //
 //   below 75% of the budget   Each backend may add as many requests as fit up to that mark (admission.h).
 //   from 75%, "short"         Each backend may have only a few more requests than it had before.
-//   from 85%, "critical"      New connections wait, and old processes or stalled transfers are ended (relief.h).
+//   from 85%, "critical"      Old processes are ended (relief.h). Then new connections wait, and stalled transfers end.
 //   near 100%                 HAProxy gets no more buffers, so all requests wait. This needs no sidecar.
 #pragma once
 

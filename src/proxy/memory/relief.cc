@@ -31,12 +31,13 @@ bool has_waiting_data(std::string_view line) {
 std::size_t old_processes_to_end(const MemoryBudget& budget, std::uint64_t used_bytes,
                                  std::span<const std::uint64_t> old_bytes, bool is_refusing) {
   for (std::size_t ended = 0; ended < old_bytes.size(); ++ended) {
-    std::uint64_t held =
-        std::accumulate(old_bytes.begin() + static_cast<std::ptrdiff_t>(ended), old_bytes.end(), std::uint64_t{0});
-    if (used_bytes < budget.short_bytes() || !is_refusing) {
-      held -= *std::max_element(old_bytes.begin() + static_cast<std::ptrdiff_t>(ended), old_bytes.end());
-    }
-    if (used_bytes < budget.critical_bytes() && held <= budget.bytes / 2) return ended;
+    const std::span<const std::uint64_t> rest = old_bytes.subspan(ended);
+    const std::uint64_t largest = *std::max_element(rest.begin(), rest.end());
+    const std::uint64_t others = std::accumulate(rest.begin(), rest.end(), std::uint64_t{0}) - largest;
+    const bool must_end = rest.front() > budget.bytes / 2
+                              ? used_bytes >= (is_refusing ? budget.short_bytes() : budget.bytes / 100 * 95)
+                              : used_bytes >= budget.critical_bytes() || others > budget.bytes / 2;
+    if (!must_end) return ended;
     used_bytes -= old_bytes[ended];
   }
   return old_bytes.size();

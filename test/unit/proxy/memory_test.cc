@@ -98,7 +98,8 @@ TEST_CASE("old processes end only as far as memory requires") {
   CHECK(ended(500, {}) == 0);
   CHECK(ended(300, {80, 80, 80}) == 0);
   CHECK(ended(380, {330}, true) == 0);
-  CHECK(ended(400, {330}) == 0);
+  CHECK(ended(470, {330, 30}) == 0);
+  CHECK(ended(490, {330, 30}) == 1);
   CHECK(ended(400, {330}, true) == 1);
   CHECK(ended(420, {20, 20}) == 0);
   CHECK(ended(460, {20, 20, 20}) == 2);

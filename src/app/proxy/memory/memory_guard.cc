@@ -189,12 +189,14 @@ void MemoryGuard::send_limits(const proxy::BackendLoads& loads, std::string_view
                {"reason", usage_text()},
                {"fix", kFasterRequests}});
   }
-  if (std::exchange(steered_.holds_connections, is_critical()) != is_critical()) {
+  // While there are old processes, ending one of them is the remedy.
+  const bool must_hold = is_critical() && processes_.old().empty();
+  if (std::exchange(steered_.holds_connections, must_hold) != must_hold) {
     // Zero restores the limit from the configuration.
-    const std::uint64_t limit = is_critical() ? std::max(steered_.connections, kConnectionsMin) : 0;
+    const std::uint64_t limit = must_hold ? std::max(steered_.connections, kConnectionsMin) : 0;
     commands.push_back("set maxconn global " + std::to_string(limit));
   }
-  if (is_critical() && note("", "the proxy's memory is nearly spent", "new connections wait")) {
+  if (must_hold && note("", "the proxy's memory is nearly spent", "new connections wait")) {
     log_.warn("memory is nearly spent, so new connections wait", {{"reason", usage_text()}, {"fix", kMoreMemory}});
   }
   if (const proxy::StalledTransfers stalled = proxy::transfers_to_end(sessions); !stalled.sessions.empty()) {

@@ -7,9 +7,11 @@ import os
 import pathlib
 import re
 import signal
+import subprocess
 import time
 
-from rig import PROGRAMS, PYTHON, check, children_of, hold_true, test, wait_until
+from rig import PROGRAMS, PYTHON, SHOAL, check, children_of, hold_true, test, wait_until
+from rig.cli.http_port import sample
 from rig.proxy.crowd import Crowd, MemoryWatch, resident_mib
 from rig.proxy.proxy import Proxy, serving_task
 
@@ -67,8 +69,12 @@ class Site:
         wait_until(lambda: self.proxy.haproxy_pid() != before, 60, "the reload", every=0.1)
 
     def reload_with_websockets(self, crowd, count):
-        for _ in range(count):
+        def open_in_current_process():
+            # For a moment after a reload, the old process still accepts connections.
             crowd.open_websockets(1)
+            return self.requests() > 0 or crowd.sockets.pop().close()
+        for _ in range(count):
+            wait_until(open_in_current_process, 30, "a websocket in the current process")
             self.reload()
 
     def old_processes(self):
@@ -103,6 +109,7 @@ def check_stalled_downloads(site, count):
             crowd.get(count, "/download")
         check(site.requests() > site.limit_mib * 0.8, f"only {site.requests()} downloads were admitted")
         check(site.has_logged(IS_FULL), "the log does not mention the refusals")
+        check("as many requests as fit" in str(site.proxy.get("/v1/findings")), "doctor does not learn of the refusals")
     wait_until(lambda: resident_mib(site.proxy) < 100, 30, "the memory to return")
     check(site.proxy.client.who(CROWDED) == "crowd", "the service does not answer afterwards")
 
@@ -115,6 +122,25 @@ def check_reloads(site, count):
         check(echoing == sorted(echoing) and not echoing[0] and echoing[-3], f"these websockets are open: {echoing}")
         check(site.old_processes() == sum(echoing), f"{site.old_processes()} old processes, not {sum(echoing)}")
         check(site.proxy.log.text().count(ENDS_PROCESS) == count - sum(echoing), "the log lacks an ended process")
+
+
+@test()
+def test_memory_limit_is_checked_and_follows_a_reload(scene):
+    for value, words in (("512", "is less than 256M"), ("half", "is not a size")):
+        done = subprocess.run([SHOAL, "proxy", "--proxy-memory-limit", value, "--proxy-dir", scene.path("unused"),
+                               "--print"], capture_output=True, text=True, timeout=30, check=False)
+        check(done.returncode != 0 and words in done.stderr, f"{value} gives: {done.stderr}")
+    proxy = Proxy(scene)
+    config = pathlib.Path(proxy.dir, "haproxy.cfg")
+
+    def limit():
+        return sample(proxy.metrics(), "shoal_proxy_memory_limit_bytes")
+    machine = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    check(256 << 20 <= limit() <= machine * 0.75, f"the default budget is {limit()} of {machine} bytes")
+    for value, size in (("300M", 300 << 20), ("off", 0)):
+        proxy.change({"proxy": {"memory_limit": value}})
+        wait_until(lambda: limit() == size, 20, f"the budget {value}")
+        check(("tune.buffers.limit" in config.read_text()) == bool(size), f"haproxy.cfg does not follow {value}")
 
 
 @test(seconds=120)
