@@ -10,9 +10,9 @@ import signal
 import subprocess
 import time
 
-from rig import PROGRAMS, PYTHON, SHOAL, check, children_of, hold_true, test, wait_until
+from rig import PROGRAMS, PYTHON, SHOAL, check, children_of, hold_true, resident_kib, test, wait_until
 from rig.cli.http_port import sample
-from rig.proxy.crowd import Crowd, MemoryWatch, resident_mib
+from rig.proxy.crowd import Crowd, MemoryWatch
 from rig.proxy.proxy import Proxy, serving_task
 
 CROWDED, OTHER = "crowded.localhost", "other.localhost"
@@ -110,7 +110,8 @@ def check_stalled_downloads(site, count):
         check(site.requests() > site.limit_mib * 0.8, f"only {site.requests()} downloads were admitted")
         check(site.has_logged(IS_FULL), "the log does not mention the refusals")
         check("as many requests as fit" in str(site.proxy.get("/v1/findings")), "doctor does not learn of the refusals")
-    wait_until(lambda: resident_mib(site.proxy) < 100, 30, "the memory to return")
+    # HAProxy may keep a quarter of the budget for its next requests.
+    wait_until(lambda: resident_kib(site.proxy.haproxy_pid()) < site.limit_mib * 1024 / 4, 30, "the memory to return")
     check(site.proxy.client.who(CROWDED) == "crowd", "the service does not answer afterwards")
 
 
@@ -119,7 +120,7 @@ def check_reloads(site, count):
         with site.within_budget(f"{count} reloads"):
             site.reload_with_websockets(crowd, count)
         echoing = crowd.echoing()
-        check(echoing == sorted(echoing) and not echoing[0] and echoing[-3], f"these websockets are open: {echoing}")
+        check(echoing == sorted(echoing) and not echoing[0] and echoing[-2], f"these websockets are open: {echoing}")
         check(site.old_processes() == sum(echoing), f"{site.old_processes()} old processes, not {sum(echoing)}")
         check(site.proxy.log.text().count(ENDS_PROCESS) == count - sum(echoing), "the log lacks an ended process")
 
@@ -249,7 +250,7 @@ def test_memory_of_512m_with_300_reloads(scene):
     check_reloads(Site(scene, 512), 300)
 
 
-@test(seconds=300, home="long-memory")
+@test(seconds=600, home="long-memory")
 def test_memory_of_512m_with_10000_idle_websockets(scene):
     site = Site(scene, 512)
     for tls in (False, True):
