@@ -149,7 +149,7 @@ std::string authority_of(const config::AuthServer& server) {
   return is_usual_port ? server.host : server.host + ":" + std::to_string(server.port);
 }
 
-void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
+void write_auth_checks(const ConfigOptions& options, std::string_view count_failure, ConfigLines& out) {
   for (const auto& [name, scheme] : options.inputs.auth) {
     if (scheme.server) write_identity_removal(name, *scheme.server, options, out);
   }
@@ -162,6 +162,7 @@ void write_auth_checks(const ConfigOptions& options, ConfigLines& out) {
   if (asks_auth_servers(options.inputs.auth)) {
     out.line({"http-request set-var-fmt(proc.shoal_auth_failure) %[uuid]%[var(txn.shoal_auth)]", kIsUnchecked});
   }
+  if (!count_failure.empty()) out.line({count_failure, kIsUnchecked});
   out.line({"http-request deny deny_status 503", kIsUnchecked});
 }
 

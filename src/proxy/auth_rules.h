@@ -6,6 +6,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "proxy/config_lines.h"
 #include "proxy/proxy_config.h"
@@ -14,8 +15,9 @@ namespace shoal::proxy {
 
 /// Returns the Host header of the requests to the server.
 [[nodiscard]] std::string authority_of(const config::AuthServer& server);
-/// Writes the frontend rules that check the names in txn.shoal_auth.
-void write_auth_checks(const ConfigOptions& options, ConfigLines& out);
+/// Writes the frontend rules that check the names in txn.shoal_auth. `count_failure` is the action that precedes a
+/// 503, or is empty.
+void write_auth_checks(const ConfigOptions& options, std::string_view count_failure, ConfigLines& out);
 /// Writes the lists of users, and the frontend and backends through which routes.lua asks authentication servers.
 void write_auth_sections(const ConfigOptions& options, ConfigLines& out);
 /// Returns the first contents of Files::logins_map, which are the names and hashes of all users.

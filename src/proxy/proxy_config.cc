@@ -456,6 +456,7 @@ class ConfigText : private ConfigLines {
              "backend shoal_successor"});
     line({"timeout server 1h"});
     if (options_.has_lua) line({"http-request lua.shoal_await_reload if !{ stopping } ", kHasRoom});
+    rules_.write_failure_count(kIsReplaced);
     line({"http-request return status 503 default-errorfiles unless ", kIsReplaced});
     line({"use-server grpc if ", kIsGrpc});
     line({"server http unix@", files_.reroute_socket, " send-proxy-v2 no-check no-ssl ", kQuickPurge});
@@ -506,7 +507,7 @@ class ConfigText : private ConfigLines {
   // cannot run both kinds of script for one request, so ours must be shared if the user's are, or may be after editing.
   const bool shares_lua_ = options_.is_for_editing || has_keyword(lines_for(lines_, "global"), "lua-load");
   const MemoryBudget budget_ = memory_budget(options_, lines_);
-  RouteRules rules_{options_, *this};
+  RouteRules rules_{options_, *this, !mentions(lines_for(lines_, "global"), "tune.stick-counters")};
 };
 
 }  // namespace

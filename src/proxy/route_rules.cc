@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "haproxy/advice/shipped_rules.h"
+#include "haproxy/runtime/failure_table.h"
 #include "proxy/answer_rules.h"
 #include "proxy/auth_rules.h"
 #include "proxy/error_pages.h"
@@ -120,14 +121,14 @@ void RouteRules::write_check(const route::OptionSpec& option) {
                        options_.files.route_map + ") -m found }");
   }
   if (name == route::kMaintenance) {
-    write_rules_of(name, "http-request set-var(txn.shoal_message) @value,url_dec if @has");
     out_.line({R"(http-request return status 503 content-type "text/html; charset=utf-8" lf-file )",
                options_.files.pages.at(std::string(kMaintenancePageName)),
-               " hdr Retry-After 60 hdr Cache-Control no-store", " if { var(txn.shoal_message) -m found }"});
+               " hdr Retry-After 60 hdr Cache-Control no-store if ", has_option(name), " { ", option_value(name),
+               ",url_dec,set-var(txn.shoal_message) -m found }"});
   }
   if (name == route::kAuth) {
     write_rules_of(name, "http-request set-var(txn.shoal_auth) @value if @has");
-    write_auth_checks(options_, out_);
+    write_auth_checks(options_, count_failure_, out_);
   }
 }
 
@@ -166,8 +167,14 @@ void RouteRules::write_cookie(std::string_view backend, bool has_own_key) {
   out_.line({"ignore-persist if !", has_option(route::kSticky), " || ", haproxy::kIsStale});
 }
 
+void RouteRules::write_failure_count(std::string_view unless) {
+  if (!count_failure_.empty()) out_.line({count_failure_, " unless ", unless});
+}
+
 void RouteRules::write_sections() {
+  static_assert(route::kClosedBackend == haproxy::kFailureTable && kCountFailure.ends_with(haproxy::kFailureTable));
   out_.section({"backend ", route::kClosedBackend});
+  out_.line({"stick-table type string len 64 size 2k store http_req_cnt   # Counts failures by backend."});
   out_.line({"http-request deny deny_status 503"});
   if (!options_.has_lua) return;
   write_redirect_backend();

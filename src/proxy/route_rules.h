@@ -21,6 +21,9 @@ inline constexpr std::string_view kIsGrpc = "{ req.hdr(content-type) -m beg appl
 inline constexpr std::string_view kQuickPurge = "pool-purge-delay 100ms";
 /// This expression gives the options that a backend needs. It leaves out the headers, which may be long.
 inline constexpr std::string_view kShortOptions = "var(txn.shoal_options),regsub(&re[a-z]+_header=[^&]*,,g)";
+/// This action counts a request that fails before it reaches its route's backend (haproxy/runtime/failure_table.h).
+inline constexpr std::string_view kCountFailure =
+    "http-request track-sc2 var(txn.shoal_route),field(1,/) table shoal_closed";
 inline constexpr std::string_view kAccessLogLines =
     "log stdout format raw daemon info\noption httplog\noption dontlognull\ncapture request header Host len 255";
 
@@ -36,8 +39,10 @@ inline constexpr std::string_view kAccessLogLines =
 
 class RouteRules {
  public:
-  /// Both arguments must outlive this object.
-  RouteRules(const ConfigOptions& options, ConfigLines& out) : options_(options), out_(out) {}
+  /// `options` and `out` must outlive this object. `has_stick_counters` is false if the user may have reduced HAProxy's
+  /// three stick counters, of which kCountFailure needs the last.
+  RouteRules(const ConfigOptions& options, ConfigLines& out, bool has_stick_counters)
+      : options_(options), out_(out), count_failure_(has_stick_counters ? kCountFailure : "") {}
 
   /// Writes the rules that follow a frontend's lookup of the route. `may_divert` is true if the frontend has the user's
   /// own `use_backend` lines.
@@ -49,6 +54,8 @@ class RouteRules {
   void write_connection_rules();
   void write_backend_rules();
   void write_cookie(std::string_view backend, bool has_own_key);
+  /// Writes the rule that counts a failure for the route's backend, for a request that is in another backend.
+  void write_failure_count(std::string_view unless);
   void write_sections();
 
  private:
@@ -63,6 +70,7 @@ class RouteRules {
 
   const ConfigOptions& options_;
   ConfigLines& out_;
+  const std::string_view count_failure_;
 };
 
 }  // namespace shoal::proxy

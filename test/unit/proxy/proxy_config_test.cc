@@ -24,6 +24,11 @@ std::string section(const std::string& text, const std::string& head) {
 
 }  // namespace
 
+TEST_CASE("Failures are counted with a stick counter, unless the user's lines may have removed it") {
+  CHECK(contains(section(text_of({}), "backend shoal_successor"), "track-sc2"));
+  CHECK_FALSE(contains(text_of({{"global", "tune.stick-counters 1"}}), "track-sc2"));
+}
+
 TEST_CASE("A user's lines stand in their sections, and one backend's in no other") {
   const std::string text = text_of({{"global", "nbthread 2"},
                                     {"defaults", "timeout server 2m"},
