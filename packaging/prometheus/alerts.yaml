@@ -12,6 +12,16 @@ groups:
           description: "Run `shoal status` there for the reason and fix."
   - name: shoal-sidecar
     rules:
+      # A process that does not answer has no metrics, so the alert takes its role from the past, and then from itself.
+      - alert: ShoalSidecarAway
+        expr: >-
+          up == 0 and on (job, instance) (
+            last_over_time(shoal_build_info{role!="task"}[1d]) or ALERTS{alertname="ShoalSidecarAway"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The proxy or sidecar at {{ $labels.instance }} does not answer"
+          description: "If it is a proxy, all its routes may be down. If it is gone for good, remove the target."
       - alert: ShoalHAProxyAway
         expr: shoal_haproxy_connected == 0
         for: 1m
@@ -19,8 +29,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach HAProxy at {{ $labels.socket }}"
           description: "Servers cannot be added or removed. `shoal status` shows why."
+      # ShoalRoutesDown covers the backends that have routes, and knows which of them are in maintenance.
       - alert: ShoalBackendEmpty
-        expr: sum by (instance, socket, backend) (shoal_servers{state=~"serving|held"}) == 0
+        expr: >-
+          sum by (instance, socket, backend) (shoal_servers{state=~"serving|held"}) == 0
+          unless on (instance, backend) shoal_routes_down
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -40,13 +53,16 @@ groups:
         annotations:
           summary: "{{ $value }} servers of {{ $labels.backend }} are held in rotation by the removal floor"
           description: "The tasks may be unhealthy, or gossip may be partitioned. Check `shoal members`."
+      # The first line includes the errors of HAProxy itself, and the second the responses that broke off.
       - alert: ShoalBackendErrors
-        expr: rate(shoal_backend_errors_total[5m]) > 0.05 * rate(shoal_backend_requests_total[5m])
+        expr: >-
+          rate(shoal_requests_failed_total[5m]) > 0.05 * rate(shoal_requests_total[5m])
+          or rate(shoal_backend_errors_total[5m]) > 0.05 * rate(shoal_backend_requests_total[5m])
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "More than 5% of requests to {{ $labels.backend }} fail at {{ $labels.instance }}"
-          description: "`shoal servers {{ $labels.backend }}` shows each server's errors."
+          description: "`shoal servers {{ $labels.backend }}` shows each server's errors, and `shoal doctor` other causes."
       - alert: ShoalServersFailing
         expr: shoal_servers_failing > 0
         for: 2m
@@ -97,6 +113,13 @@ groups:
           description: "`shoal servers` and the log show HAProxy's response."
   - name: shoal-proxy
     rules:
+      - alert: ShoalRoutesDown
+        expr: shoal_routes_down > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} routes of {{ $labels.backend }} cannot serve at {{ $labels.instance }}"
+          description: "`shoal routes` lists them, and `shoal explain URL` says why. `shoal routes --remove` retires one."
       # A renewal is overdue when the certificate has a sixth of its lifetime left, or 14 days if that is less. A 90-day
       # certificate thus raises the alert 14 days before it expires, and a six-day certificate one day before.
       - alert: ShoalCertificateExpiresSoon

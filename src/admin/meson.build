@@ -7,6 +7,7 @@ admin_sources = files(
   'api_error.cc',
   'blockers.cc',
   'certificates.cc',
+  'client_traffic.cc',
   'ecs_metadata.cc',
   'event_ring.cc',
   'exposition.cc',

@@ -13,7 +13,7 @@ sidecar_sources = files(
   'rotation/adoption.cc', 'rotation/candidates.cc', 'rotation/check_gaps.cc', 'rotation/ejector.cc',
   'rotation/rotation.cc', 'rotation/share_progress.cc', 'rotation/succession.cc', 'rotation/suspect_probes.cc',
   'rotation/maintenance_probes.cc', 'rotation/rollback_watch.cc',
-  'runtime/backend_meter.cc',
+  'runtime/backend_meter.cc', 'runtime/client_traffic.cc',
   'runtime/batch.cc', 'runtime/drain_poller.cc', 'runtime/haproxy_instance.cc', 'runtime/health_checks.cc',
   'runtime/instance_status.cc', 'runtime/old_processes.cc', 'runtime/process_variables.cc', 'runtime/queue_drains.cc',
   'runtime/request_counter.cc', 'runtime/ring_positions.cc', 'runtime/saved_states.cc',

@@ -20,6 +20,8 @@ namespace {
 /// A task's own life has few events; a sidecar tells of all tasks, some five lines each.
 constexpr std::size_t kEventBytesOfTask = 64 * 1024;
 constexpr std::size_t kEventBytesOfSidecar = 1024 * 1024;
+/// This is well below the delay of the alert ShoalTaskNotServed. 1,000 scraped tasks ask a sidecar 33 times a second.
+constexpr Duration kMetricsFreshFor = 30s;
 
 /// Leaves out a sidecar that has failed recently, but whose HAProxy another sidecar has taken over.
 std::vector<admin::FailedSidecar> failed_sidecars(const serf::Members& members, HaproxyDirectory& haproxies,
@@ -200,6 +202,8 @@ void GossipControl::answer_metrics(admin::ApiReply reply) {
   if (gossip_.started() && gossip_.trust() != nullptr) gossip_.trust()->report().measure(out);
   view_.measure(loop_.now(), out);
   reply.send(200, out.text(), admin::Content::kMetrics);
+  // No sidecar tells a task by itself that its server has left rotation, so ask for the sake of the next scrape.
+  if (gossip_.started()) view_.refresh(loop_.now(), loop_.now() - kMetricsFreshFor);
 }
 
 }  // namespace shoal::app

@@ -306,8 +306,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   if (https_ != nullptr) https_report().find_trouble(out);
 }
 
-void Routing::measure(admin::Exposition& out) const {
-  const admin::RouteList all = list_states();
+void Routing::measure(const admin::RouteList& all, admin::Exposition& out) const {
   out.gauge("shoal_routes", "Routes by state; one that is empty, unavailable or in maintenance answers 503.");
   for (const admin::RouteState state : admin::known_values<admin::RouteState>()) {
     const auto has_it = [state](const admin::RouteRow& row) { return row.state == state; };

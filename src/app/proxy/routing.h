@@ -61,6 +61,8 @@ class Routing final : public RouteOwner {
   [[nodiscard]] bool is_reloading() const { return reloads_ != nullptr && reloads_->is_loading(); }
   [[nodiscard]] sidecar::OwnReload reload_stage() const;
   [[nodiscard]] admin::RouteList list() const override;
+  /// Is like list(), but leaves out what concerns certificates.
+  [[nodiscard]] admin::RouteList list_states() const;
   [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path) const override;
   [[nodiscard]] std::string remove_route(std::string_view route) override;
   [[nodiscard]] route::Router::Objection objection_to_removal(std::string_view route) const override {
@@ -80,7 +82,8 @@ class Routing final : public RouteOwner {
   /// Repeats the handshakes and the probes of authentication servers that the findings rest on, and then calls `done`.
   void prepare_findings(const std::function<void()>& done);
   void find_trouble(std::vector<admin::Finding>& out) const;
-  void measure(admin::Exposition& out) const;
+  /// `all` is the result of list_states().
+  void measure(const admin::RouteList& all, admin::Exposition& out) const;
 
  private:
   void serve_passwords();
@@ -91,8 +94,6 @@ class Routing final : public RouteOwner {
   /// Returns the hosts of all routes, with or without tasks.
   [[nodiscard]] std::set<std::string> routed_hosts() const;
   [[nodiscard]] HttpsReport https_report() const;
-  /// Is like list(), but leaves out what concerns certificates.
-  [[nodiscard]] admin::RouteList list_states() const;
   /// Returns an error message, or an empty string on success.
   [[nodiscard]] std::string grant_wish(const admin::MaintenanceRequest& request, std::string_view from);
 

@@ -195,7 +195,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     silence_ = std::make_unique<SilenceMonitor>(loop_, log_, *sidecar_, lifelines_, [this] {
       drive([this](Instant now) { sidecar_->on_silent_hosts_changed(now, *out_); });
     });
-    if (core_options.meters_backends) {
+    if (core_options.publishes_traffic) {
       cloudwatch_ = std::make_unique<CloudWatchPublisher>(loop_, config_.metrics, log_, process_log_.sink(), *sidecar_,
                                                           [this] { read_meters(); });
     }
@@ -210,6 +210,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     keep_shares_in(pool_file_, last, *core_, control_.shares(), shares_, tags_);
     config_writer_.follow(*core_);
     if (routing_ != nullptr) start_routing();
+    view_.handle_requests(control_.api(), loop_);
     fate_.start(config_.haproxy, gossip_.advertise().addr);
     gossip_.set_mark(announce::encoded_mark(fate_.mark()));
     gossip_.start(own_tags_.all());

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "config/server_options.h"
+#include "route/answers.h"
 
 namespace shoal::app {
 namespace {
@@ -58,7 +59,10 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   const bool is_checked = config.haproxy.verify == config::Verify::kCheck;
   options.policy.verify = config.haproxy.verify == config::Verify::kConnect || (is_checked && options.reads_only);
   options.writes_file = !config.haproxy.config_file.empty();
-  options.meters_backends = !config.metrics.cloudwatch_namespace.empty();
+  options.publishes_traffic = !config.metrics.cloudwatch_namespace.empty();
+  options.meters_backends = options.publishes_traffic || config.http.bind.has_value();
+  options.is_proxy = config.proxy.is_on;
+  if (options.is_proxy) options.answer_backend = route::kAnswerBackend;
   options.dry_run = config.haproxy.dry_run;
   options.method = method_of(config.haproxy.method);
   options.needs_default_pool = config.haproxy.is_backend_given;

@@ -11,6 +11,7 @@
 #include "status/shares/share_status.h"
 #include "status/sidecar/sidecar_findings.h"
 #include "status/sidecar/sidecar_metrics.h"
+#include "status/sidecar/watched_backends.h"
 
 namespace shoal::app {
 
@@ -143,10 +144,22 @@ void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>
 void SidecarView::measure(Instant now, admin::Exposition& out) const {
   if (core_ == nullptr) return;
   measure_blockers(out, admin::kCausesOfSidecar, blockers());
-  status::measure_sidecar(out, *core_, config_.haproxy, now, std::chrono::milliseconds(reactor::wall_clock_ms()));
+  const admin::RouteList all = routes();
+  status::measure_sidecar(out, *core_, config_.haproxy, all, labels_, now,
+                          std::chrono::milliseconds(reactor::wall_clock_ms()));
   dropped_logs_.measure(out);
   status::measure_shares(out, shares(now, {}));
-  if (routing_ != nullptr) routing_->measure(out);
+  if (routing_ != nullptr) routing_->measure(all, out);
+}
+
+admin::RouteList SidecarView::routes() const {
+  return routing_ != nullptr ? routing_->list_states() : admin::RouteList{};
+}
+
+void SidecarView::handle_requests(admin::ApiDispatcher& api, const reactor::Loop& loop) const {
+  api.handle("/v1/traffic", [this, &loop](const admin::ApiRequest&, admin::ApiReply reply) {
+    reply.json(to_json(status::client_traffic(*core_, routes(), loop.now())));
+  });
 }
 
 void SidecarView::count_dropped_logs(Instant now, Log& log) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string_view>
 
+#include "admin/api_dispatcher.h"
 #include "app/control/role_view.h"
 #include "app/gossip/trust_driver.h"
 #include "app/haproxy/config_writer.h"
@@ -21,6 +22,7 @@
 #include "sidecar/core.h"
 #include "sidecar/stop.h"
 #include "status/sidecar/dropped_logs.h"
+#include "status/sidecar/sidecar_metrics.h"
 #include "status/sidecar/sidecar_summary.h"
 
 namespace shoal::app {
@@ -53,6 +55,8 @@ class SidecarView final : public RoleView {
   void set_state_file(const PoolFile* file) { state_file_ = file; }
   /// Call this after each iteration of the event loop, once there is a core.
   void count_dropped_logs(Instant now, Log& log);
+  /// REQUIRES: the core exists. `loop` must outlive this object.
+  void handle_requests(admin::ApiDispatcher& api, const reactor::Loop& loop) const;
   /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
   [[nodiscard]] std::string_view take_line();
   /// What stops the work now. Allocates nothing while there is none.
@@ -87,6 +91,7 @@ class SidecarView final : public RoleView {
   [[nodiscard]] admin::SidecarFacts facts(const ProxyFacts& proxies, const admin::EtcdStatus& etcd) const;
   [[nodiscard]] admin::EtcdStatus etcd_status(Instant now) const;
   [[nodiscard]] status::KeyLookup key_lookup() const;
+  [[nodiscard]] admin::RouteList routes() const;
 
   const config::Config& config_;
   const sidecar::Core* const& core_;
@@ -104,6 +109,7 @@ class SidecarView final : public RoleView {
   std::function<void()> count_requests_;
   std::function<void()> recheck_;
   status::DroppedLogs dropped_logs_;
+  mutable status::LabelsByHaproxy labels_;  // Each scrape continues the series of the last one.
   std::uint32_t shown_ = UINT32_MAX;
   FixedString<160> line_;
 };

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/words.h"
+#include "haproxy/runtime/failure_table.h"
 #include "haproxy/backup_name.h"
 #include "haproxy/words.h"
 
@@ -185,6 +186,7 @@ void put_command(ByteWriter& out, const Command& command) {
     case CommandKind::kUnlockVariables: return out.put("experimental-mode on");
     case CommandKind::kSetVariable: return put_assignment(out, command);
     case CommandKind::kWaitForThreads: return out.put("show fd 0");
+    case CommandKind::kShowFailures: out.put("show table "); return out.put(kFailureTable);
     case CommandKind::kShowBackendTraffic:
       if (command.id != 0) {
         out.put("show stat -1 6 ");
@@ -404,6 +406,7 @@ Outcome judge(CommandKind kind, std::string_view reply) {
     case CommandKind::kShowInfo: return parse_info(reply) ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kGetHold: return text.find("type=sint") != text.npos ? Outcome::kDone : Outcome::kRefused;
     case CommandKind::kShowSessions:
+    case CommandKind::kShowFailures:  // A HAProxy that an older shoal has started lacks the table.
     case CommandKind::kUnlockVariables: return Outcome::kDone;
     case CommandKind::kSetVariable: return text.empty() ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kShowQueues: return CountReader(reply).is_table() ? Outcome::kDone : judge_refusal(text);

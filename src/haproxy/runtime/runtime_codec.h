@@ -69,6 +69,7 @@ enum class CommandKind : std::uint8_t {
   kShowCounts,          // The counters of all servers of the pool with `backend_id`.
   kShowBackendCounts,   // The counters of the backends themselves.
   kShowBackendTraffic,  // The same for another reader. With `id`, also those of each backend's server with that id.
+  kShowFailures,        // See failure_table.h.
   kShowPools,           // `show stat` of the pools themselves: what the configuration says of each.
   kShowTlsFiles,        // The files of one kind that HAProxy has loaded.
   // With weight 0: rotation begins with the weight, which is set last. Before 3.2 leastconn takes a request that comes

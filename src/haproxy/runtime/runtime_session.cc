@@ -27,7 +27,8 @@ bool is_table(CommandKind kind) {
   return kind == CommandKind::kShowBackend || kind == CommandKind::kShowServersState ||
          kind == CommandKind::kShowStat || kind == CommandKind::kShowCounts || kind == CommandKind::kShowPools ||
          kind == CommandKind::kShowBackendCounts || kind == CommandKind::kShowQueues ||
-         kind == CommandKind::kShowSessions || kind == CommandKind::kShowBackendTraffic;
+         kind == CommandKind::kShowSessions || kind == CommandKind::kShowBackendTraffic ||
+         kind == CommandKind::kShowFailures;
 }
 
 }  // namespace

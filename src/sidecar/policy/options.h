@@ -76,8 +76,12 @@ struct Options {
   bool dry_run = false;
   // True if the sidecar only reads from HAProxy, which gets its servers from the configuration file.
   bool reads_only = false;
-  bool writes_file = false;      // True if haproxy.config_file is set.
-  bool meters_backends = false;  // True if metrics.cloudwatch_namespace is set.
+  bool writes_file = false;        // True if haproxy.config_file is set.
+  bool meters_backends = false;    // True if http.bind or metrics.cloudwatch_namespace is set.
+  bool publishes_traffic = false;  // True if metrics.cloudwatch_namespace is set.
+  bool is_proxy = false;           // True if `shoal proxy` has written HAProxy's configuration.
+  // In a proxy, this backend sends the answers of the route option `respond`. Their status is never a failure.
+  std::string_view answer_backend{};
   // The sidecar may take over existing servers whose names match these patterns (haproxy.adopt).
   std::vector<NamePattern> adopt;
   // HAProxy's whole server table is re-read this often. For 1,000 servers, that costs the sidecar 2.7 ms of CPU and

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "haproxy/runtime/failure_table.h"
+
 namespace shoal::sidecar {
 namespace {
 
@@ -11,7 +13,8 @@ namespace {
 constexpr Duration kMeterPause = 1s;
 // This shorter interval applies to processes that may exit, and lose their counters, before the next reading. Those are
 // the old processes after a reload, and any process that we reach through the master CLI. In the latter case we have no
-// connection to the process itself, so a reload can end it before we read it again.
+// connection to the process itself, so a reload can end it before we read it again. Only CloudWatch needs this
+// precision, because an autoscaler acts on its sums.
 constexpr Duration kShortMeterPause = 200ms;
 // A period without a reading is still published if HAProxy replied within this time, which spans several readings.
 // After a longer silence, zeros would make the backends look idle.
@@ -66,15 +69,21 @@ void BackendMeter::on_event(Instant now, const haproxy::SessionEvent& event) {
   } else if (event.kind == Kind::kRetired) {
     old_[event.slot] = std::exchange(current_, {});
     old_[event.slot].is_awaited = true;
-    session_.meter_old(event.slot, pause(kShortMeterPause), backends_.size() <= kHandOverRowsMax);
+    const Duration least = options_.publishes_traffic ? kShortMeterPause : kMeterPause;
+    session_.meter_old(event.slot, pause(least), backends_.size() <= kHandOverRowsMax);
   } else if (event.kind == Kind::kOldTraffic) {
-    read(old_[event.slot], event.text);
+    read(now, old_[event.slot], event.text);
   } else if (event.kind == Kind::kOldGone) {
     old_[event.slot] = {};
   } else if (event.kind == Kind::kReply && event.command == haproxy::CommandKind::kShowBackendTraffic) {
     current_.streams = session_.info().streams;
     answered_at_ = now;
-    read(current_, event.text);
+    had_clients_ = session_.info().connections.value_or(1) > 0;
+    const bool is_first = !current_.was_read;
+    read(now, current_, event.text);
+    if (is_first && current_.was_read && !options_.publishes_traffic) forget_removed_backends();
+  } else if (event.kind == Kind::kReply && event.command == haproxy::CommandKind::kShowFailures) {
+    read_early_failures(now, event.text);
   }
 }
 
@@ -92,10 +101,27 @@ void BackendMeter::on_up(Instant now, bool is_replaced) {
   current_.streams = session_.info().streams;
 }
 
-void BackendMeter::add_query(Instant now) {
-  if (now >= next_deadline() && session_.add({haproxy::CommandKind::kShowBackendTraffic})) {
-    read_at_ = now + pause(is_master_ ? kShortMeterPause : kMeterPause);
-  }
+Instant BackendMeter::next_deadline() const {
+  const bool may_have_news = !current_.was_read || had_clients_ || current_.streams != session_.info().streams;
+  return options_.meters_backends && (options_.publishes_traffic || may_have_news) ? read_at_ : kNever;
+}
+
+void BackendMeter::add_query(Instant now, bool reads_table) {
+  if (now < (reads_table && options_.meters_backends ? read_at_ : next_deadline())) return;
+  // The stick table comes first, so that a reading which only sets the baseline does so for both.
+  if (options_.is_proxy && !session_.add({haproxy::CommandKind::kShowFailures})) return;
+  if (!session_.add({haproxy::CommandKind::kShowBackendTraffic})) return;
+  read_at_ = now + pause(is_master_ && options_.publishes_traffic ? kShortMeterPause : kMeterPause);
+}
+
+const ClientTraffic* BackendMeter::clients_of(std::string_view backend) const {
+  const auto found = backends_.find(backend);
+  return found != backends_.end() ? &found->second.clients : nullptr;
+}
+
+std::optional<std::uint32_t> BackendMeter::servers_of(std::string_view backend) const {
+  const auto found = backends_.find(backend);
+  return found != backends_.end() ? std::optional(found->second.servers) : std::nullopt;
 }
 
 void BackendMeter::read_now(Instant now) {
@@ -113,7 +139,7 @@ bool BackendMeter::is_up_to_date() const {
   return (is_gone || (current_.was_read && !current_.is_awaited)) && std::none_of(old_.begin(), old_.end(), is_awaited);
 }
 
-void BackendMeter::read(Process& process, std::string_view reply) {
+void BackendMeter::read(Instant now, Process& process, std::string_view reply) {
   process.is_awaited = false;
   haproxy::CountReader reader(reply);
   if (!reader.is_table()) return;
@@ -124,11 +150,17 @@ void BackendMeter::read(Process& process, std::string_view reply) {
       hand_over = row;
       continue;
     }
+    if (row.backend == options_.answer_backend) continue;
     if (hand_over.backend != row.backend) hand_over = {};
     const haproxy::Totals& passed = hand_over.totals;
     const std::uint64_t handed_over = passed.started - std::min(passed.started, passed.refused + passed.retries);
     Counters& counters = entry_of(process.backends, row.backend);
-    if (row.totals.started < counters.started) counters = {};  // Somebody has sent `clear counters all`.
+    if (row.totals.started < counters.started) {
+      // Somebody has sent `clear counters all`, which leaves stick tables alone.
+      const std::uint32_t early_failures = counters.early_failures;
+      counters = {};
+      counters.early_failures = early_failures;
+    }
     counters.started = row.totals.started;
     const auto all_requests = static_cast<std::int64_t>(row.totals.started - std::min(row.totals.started, handed_over));
     const std::int64_t all_errors = errors_in(row) - errors_in(hand_over);
@@ -146,6 +178,7 @@ void BackendMeter::read(Process& process, std::string_view reply) {
       counters.ledger.set_base(row);
       continue;
     }
+    backend.clients.add(now, requests, errors);
     BackendTraffic& traffic = backend.traffic;
     traffic.requests += requests;
     traffic.errors += errors;
@@ -157,6 +190,27 @@ void BackendMeter::read(Process& process, std::string_view reply) {
     traffic.response_ms += responses * (row.is_http ? ended.mean_ms : row.response_ms);
   }
   process.was_read = process.counts_from_zero = true;
+}
+
+void BackendMeter::read_early_failures(Instant now, std::string_view reply) {
+  haproxy::each_failure_count(reply, [&](std::string_view key, std::uint32_t count) {
+    const std::uint32_t before = std::exchange(entry_of(current_.backends, key).early_failures, count);
+    const std::uint32_t failures = count < before ? count : count - before;
+    if (failures == 0 || !current_.counts_from_zero) return;
+    // The key of a route with the option `respond` does not tell which service the route belongs to.
+    Backend& backend = entry_of(backends_, key == options_.answer_backend ? haproxy::kFailureTable : key);
+    backend.was_read = true;
+    backend.is_published = backend.is_published || options_.policy.pools.empty();
+    backend.clients.add(now, failures, failures);
+    // These requests are no load for the tasks, so they are left out of `requests_per_task`.
+    backend.traffic.requests += failures;
+    backend.traffic.errors += failures;
+  });
+}
+
+/// With CloudWatch, take() does this after it has published a backend's last requests.
+void BackendMeter::forget_removed_backends() {
+  std::erase_if(backends_, [this](const auto& one) { return !current_.backends.contains(one.first); });
 }
 
 void BackendMeter::count_servers(const haproxy::CountRow& row, Backend& backend) const {

@@ -1,8 +1,8 @@
-// BackendMeter counts the traffic of each backend of one HAProxy, for an autoscaler.
+// BackendMeter counts the traffic of each backend of one HAProxy, for CloudWatch, the metrics and the status page.
 //
 // It reads the backend rows of `show stat`, whereas RequestCounter reads the server rows. A backend row counts a
 // retried request only once, keeps the requests of deleted servers, and includes the 503s that HAProxy sends when there
-// is no server.
+// is no server. In a proxy, a stick table adds the requests that have failed before they reached their backend.
 //
 // Each HAProxy process has its own counters, so after a reload the old process is read until it exits. The old process
 // may forward requests to the new process. Both count such a request, so it is subtracted from the old process's total.
@@ -11,6 +11,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,7 @@
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/policy/ledger.h"
 #include "sidecar/policy/options.h"
+#include "sidecar/runtime/client_traffic.h"
 #include "sidecar/table/server_table.h"
 
 namespace shoal::sidecar {
@@ -43,9 +45,16 @@ class BackendMeter {
 
   /// Call this for every event of the session.
   void on_event(Instant now, const haproxy::SessionEvent& event);
-  /// Adds `show stat` to the session's next batch of commands, if a reading is due.
-  void add_query(Instant now);
-  [[nodiscard]] Instant next_deadline() const { return options_.meters_backends ? read_at_ : kNever; }
+  /// Adds `show stat` to the session's next batch of commands, if a reading is due. `reads_table` is true if the batch
+  /// will be sent anyway to read the server table.
+  void add_query(Instant now, bool reads_table);
+  /// Returns kNever while HAProxy has no clients, unless CloudWatch needs a reading for each period.
+  [[nodiscard]] Instant next_deadline() const;
+
+  /// Returns null if the backend has not been read.
+  [[nodiscard]] const ClientTraffic* clients_of(std::string_view backend) const;
+  /// Returns the number of servers in rotation, including static ones but no backups, if the backend has been read.
+  [[nodiscard]] std::optional<std::uint32_t> servers_of(std::string_view backend) const;
 
   /// Schedules an immediate reading of all HAProxy processes.
   void read_now(Instant now);
@@ -62,6 +71,7 @@ class BackendMeter {
     std::uint64_t started = 0;
     std::int64_t requests = 0;
     std::int64_t errors = 0;
+    std::uint32_t early_failures = 0;  // This is the backend's entry in haproxy::kFailureTable.
     Ledger ledger;
   };
   struct Process {
@@ -73,13 +83,16 @@ class BackendMeter {
   };
   struct Backend {
     BackendTraffic traffic;
+    ClientTraffic clients;
     std::uint32_t servers = 0;  // Counts the servers in rotation at the last reading, including static servers.
     bool is_published = false;
     bool was_read = false;  // True if the backend's counters have been read since the last take().
   };
 
   void on_up(Instant now, bool is_replaced);
-  void read(Process& process, std::string_view reply);
+  void read(Instant now, Process& process, std::string_view reply);
+  void read_early_failures(Instant now, std::string_view reply);
+  void forget_removed_backends();
   void count_servers(const haproxy::CountRow& row, Backend& backend) const;
   [[nodiscard]] bool is_for_tasks(const haproxy::CountRow& row) const;
   [[nodiscard]] Duration pause(Duration least) const;
@@ -92,6 +105,7 @@ class BackendMeter {
   Instant answered_at_{};
   Instant down_since_ = kNever;
   Instant read_at_{};
+  bool had_clients_ = false;  // True if HAProxy had connections at the last reading.
   Process current_;
   std::array<Process, haproxy::kOldMax> old_;
   std::map<std::string, Backend, std::less<>> backends_;

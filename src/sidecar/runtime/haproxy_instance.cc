@@ -266,6 +266,7 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
   switch (event.command) {
     case Kind::kShowInfo:
     case Kind::kShowBackendTraffic:
+    case Kind::kShowFailures:
     case Kind::kShutdownSessions:
     case Kind::kUnlockVariables:
     case Kind::kSetVariable:
@@ -369,7 +370,7 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   const bool has_counts = has_read() && requests_.add_queries(now, reads_table, backends_, session_);
   const bool has_shutdowns = has_read() && shutdowns_.add_commands(now, session_);
   if (has_read()) {
-    meter_.add_query(now);
+    meter_.add_query(now, reads_table);
     queues_.add_polls(now, session_);
     variables_.renew_lease(now);
     long_holds_.renew(now);

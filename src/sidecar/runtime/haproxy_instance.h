@@ -75,6 +75,7 @@ class HaproxyInstance final {
 
   [[nodiscard]] BackendOptions& backend_options() { return backends_.options(); }
   [[nodiscard]] BackendMeter& meter() { return meter_; }
+  [[nodiscard]] const BackendMeter& meter() const { return meter_; }
   [[nodiscard]] Rotation& rotation() { return rotation_; }
   [[nodiscard]] const ShareProgress& shares() const { return rotation_.shares(); }
   [[nodiscard]] std::span<const Stranger> strangers() const { return adoption_.strangers(); }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <bitset>
 #include <map>
 #include <string>
 #include <string_view>
@@ -10,14 +9,10 @@
 
 #include "status/servers/server_list.h"
 #include "status/servers/traffic_report.h"
+#include "status/sidecar/watched_backends.h"
 
 namespace shoal::status {
 namespace {
-
-// To bound the number of time series, only this many backends per HAProxy get their own label value. The rest are
-// summed under `other`.
-constexpr std::size_t kBackendsMax = 64;
-constexpr std::string_view kOther = "other";
 
 /// Represents one value of the `state` label of the metric shoal_servers. A server in the state kOut is labelled
 /// "by_hand" if an operator took it out, and "out" otherwise.
@@ -37,29 +32,27 @@ constexpr std::array<StateSeries, 7> kStateSeries = {{
     {admin::ServerState::kStandby},
 }};
 
-enum TrafficCount : std::size_t { kRequests, kErrors, kRetries, kEjections, kTrafficCounts };
-constexpr std::array<std::array<std::string_view, 2>, kTrafficCounts> kTrafficCounters = {{
+// The rows are in the order of BackendLabels::Counter.
+constexpr std::array<std::array<std::string_view, 2>, BackendLabels::kCounters> kTrafficCounters = {{
     {"shoal_backend_requests_total", "Request attempts completed by shoal's servers; connections in TCP mode."},
     {"shoal_backend_errors_total", "Request attempts that ended with a 5xx status or an incomplete response."},
     {"shoal_backend_retries_total", "Request attempts that failed and were retried."},
     {"shoal_ejections_total", "Server ejections."},
+    {"shoal_requests_total", "Requests of clients, each counted once; connections in TCP mode."},
+    {"shoal_requests_failed_total", "Requests of clients that got a 5xx status, from a server or from HAProxy itself."},
 }};
 
+/// Holds the values for one label, which may stand for several backends.
 struct Backend {
+  bool is_for_tasks = false;
   std::array<std::uint64_t, kStateSeries.size()> servers{};
   std::uint64_t missing = 0;
   std::uint64_t failing = 0;
-  std::array<std::uint64_t, kTrafficCounts> counts{};
+  BackendLabels::Counts counts{};
   std::uint64_t recent_requests = 0;
   std::uint64_t response_ms = 0;  // This is the total response time of the requests in `recent_requests`.
 };
 using Backends = std::map<std::string, Backend, std::less<>>;
-
-Backend& backend_of(Backends& backends, std::string_view pool) {
-  const auto found = backends.find(pool);
-  if (found != backends.end()) return found->second;
-  return backends[std::string(backends.size() < kBackendsMax ? pool : kOther)];
-}
 
 void count(const sidecar::ServerView& server, const ServerCondition& condition, Backend& out) {
   if (condition.missing) ++out.missing;
@@ -77,45 +70,87 @@ void count_traffic(Instant now, const sidecar::Server& server, Backend& out) {
   out.response_ms += requests * server.traffic().response_ms();
 }
 
-void add_totals(const sidecar::HaproxyInstance& instance, std::uint32_t backend_number, Backend& out) {
-  const sidecar::BackendTotals& totals = instance.requests().totals(backend_number);
-  out.counts[kRequests] += totals.requests;
-  out.counts[kErrors] += totals.errors;
-  out.counts[kRetries] += totals.retries;
-  out.counts[kEjections] += instance.ejector().ejections(backend_number);
+BackendLabels::Counts totals_of(const sidecar::HaproxyInstance& instance, std::string_view backend) {
+  BackendLabels::Counts out{};
+  const std::uint32_t number = instance.table().backend_number(backend);
+  if (number != sidecar::ServerTable::kBackendsMax) {
+    const sidecar::BackendTotals& totals = instance.requests().totals(number);
+    out[BackendLabels::kAttempts] = totals.requests;
+    out[BackendLabels::kErrors] = totals.errors;
+    out[BackendLabels::kRetries] = totals.retries;
+    out[BackendLabels::kEjections] = instance.ejector().ejections(number);
+  }
+  if (const sidecar::ClientTraffic* const clients = instance.meter().clients_of(backend)) {
+    out[BackendLabels::kRequests] = clients->requests();
+    out[BackendLabels::kFailures] = clients->failures();
+  }
+  return out;
 }
 
-/// Returns the per-backend counts of each HAProxy. A disconnected HAProxy gets an empty map, because its state is
-/// unknown.
-std::vector<Backends> count_backends(const sidecar::Core& core, Instant now) {
-  std::vector<Backends> backends(core.proxies());
-  std::array<std::bitset<sidecar::ServerTable::kBackendsMax + 1>, sidecar::Options::kProxiesMax> has_totals;
+void update_labels(const sidecar::HaproxyInstance& instance, const WatchedBackends& watched, BackendLabels& labels) {
+  BackendLabels::Totals totals;
+  for (const auto& [name, backend] : watched) totals.emplace(name, totals_of(instance, name));
+  labels.update(totals, [&](std::string_view name) { return totals_of(instance, name) != BackendLabels::Counts{}; });
+}
+
+Backends count_backends(const sidecar::Core& core, std::size_t proxy, const WatchedBackends& watched,
+                        const BackendLabels& labels, Instant now) {
+  Backends out;
+  for (const auto& [name, one] : watched) {
+    const std::string_view label = labels.label_of(name);
+    Backend& backend = out[std::string(label)];
+    backend.is_for_tasks = backend.is_for_tasks || one.is_for_tasks;
+    backend.counts = labels.counts_of(label);
+  }
   core.each_server([&](const sidecar::ServerView& server) {
-    if (!core.proxy_up(server.proxy)) return;
-    Backend& backend = backend_of(backends[server.proxy], server.pool);
-    count(server, condition_of(core, server, core.instance(server.proxy).requests().has_counts()), backend);
+    if (server.proxy != proxy) return;
+    Backend& backend = out[std::string(labels.label_of(server.pool))];
+    count(server, condition_of(core, server, core.instance(proxy).requests().has_counts()), backend);
     count_traffic(now, *server.row, backend);
-    const std::uint32_t number = server.row->backend_number;
-    if (!has_totals[server.proxy][number]) add_totals(core.instance(server.proxy), number, backend);
-    has_totals[server.proxy][number] = true;
   });
-  return backends;
+  return out;
+}
+
+/// An alert should name the service, so some more backends get their own label while they have routes that are down.
+void measure_routes_down(admin::Exposition& out, const WatchedBackends& watched, const BackendLabels& labels) {
+  std::map<std::string_view, std::uint64_t> sums;
+  std::size_t further_labels = 0;
+  for (const auto& [name, backend] : watched) {
+    if (!backend.has_routes) continue;
+    std::string_view label = labels.label_of(name);
+    if (label != name && backend.routes_down > 0 && further_labels++ < BackendLabels::kOwnMax) label = name;
+    sums[label] += backend.routes_down;
+  }
+  out.gauge("shoal_routes_down", "Routes that cannot serve, excluding those in maintenance.");
+  for (const auto& [label, sum] : sums) out.value({{"backend", label}}, sum);
 }
 
 }  // namespace
 
-void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const config::Haproxy& haproxy, Instant now,
-                     Duration unix_time) {
+void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const config::Haproxy& haproxy,
+                     const admin::RouteList& routes, LabelsByHaproxy& labels, Instant now, Duration unix_time) {
   const auto each = [&](auto&& visit) {
     for (std::size_t i = 0; i < core.proxies(); ++i) visit(i, std::string_view(haproxy.sockets[i].text));
   };
   out.gauge("shoal_haproxy_connected", "Whether HAProxy's runtime socket is connected.");
   each([&](std::size_t i, std::string_view socket) { out.value({{"socket", socket}}, core.proxy_up(i) ? 1 : 0); });
 
-  const std::vector<Backends> backends = count_backends(core, now);
-  const auto each_backend = [&](auto&& visit) {
+  std::vector<Backends> backends(core.proxies());
+  for (std::size_t i = 0; i < core.proxies(); ++i) {
+    const WatchedBackends watched = watched_backends(core, i, routes);
+    update_labels(core.instance(i), watched, labels[i]);
+    // A disconnected HAProxy gets no series for its backends, because their state is unknown.
+    if (core.proxy_up(i)) backends[i] = count_backends(core, i, watched, labels[i], now);
+    if (i == 0 && !haproxy.route_map.empty()) measure_routes_down(out, watched, labels[i]);
+  }
+  const auto each_watched = [&](auto&& visit) {
     each([&](std::size_t i, std::string_view socket) {
       for (const auto& [name, backend] : backends[i]) visit(socket, name, backend);
+    });
+  };
+  const auto each_backend = [&](auto&& visit) {
+    each_watched([&](std::string_view socket, std::string_view name, const Backend& backend) {
+      if (backend.is_for_tasks) visit(socket, name, backend);
     });
   };
   out.gauge("shoal_servers", "Servers managed by shoal, by state.");
@@ -134,10 +169,13 @@ void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const co
   each_backend([&](std::string_view socket, std::string_view name, const Backend& backend) {
     out.value({{"socket", socket}, {"backend", name}}, backend.failing);
   });
-  for (std::size_t i = 0; i < kTrafficCounts; ++i) {
+  for (std::size_t i = 0; i < BackendLabels::kCounters; ++i) {
     out.counter(kTrafficCounters[i][0], kTrafficCounters[i][1]);
-    each_backend([&](std::string_view socket, std::string_view name, const Backend& backend) {
-      out.value({{"socket", socket}, {"backend", name}}, backend.counts[i]);
+    const bool is_of_clients = i >= BackendLabels::kRequests;
+    each_watched([&](std::string_view socket, std::string_view name, const Backend& backend) {
+      if (is_of_clients ? core.options().meters_backends : backend.is_for_tasks) {
+        out.value({{"socket", socket}, {"backend", name}}, backend.counts[i]);
+      }
     });
   }
   out.gauge("shoal_backend_response_seconds",

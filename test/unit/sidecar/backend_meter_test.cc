@@ -17,7 +17,7 @@ std::string row(const char* server, int requests, int errors = 0, int others = 0
 struct Metering : ConnectedParts {
   /// Starts with an HAProxy that has already served 5000 requests before the sidecar started.
   Metering() {
-    options.meters_backends = true;
+    options.meters_backends = options.publishes_traffic = true;
     add_serving(1);
     add_serving(2);
     tell(Kind::kReply, row("BACKEND", 5000));
@@ -65,6 +65,42 @@ TEST_CASE_FIXTURE(Metering, "A request that was published and is then handed ove
   const BackendTraffic traffic = take();
   CHECK(traffic.requests == 2);
   CHECK(traffic.errors == 1);
+  CHECK(meter.clients_of("shoal")->requests() == 12);
+}
+
+TEST_CASE_FIXTURE(Metering, "The total of the clients' requests does not fall when requests are handed over") {
+  tell(Kind::kRetired);
+  tell(Kind::kOldTraffic, row("next", 0) + row("BACKEND", 5010, 2));
+  tell(Kind::kOldTraffic, row("next", 4) + row("BACKEND", 5010, 2));
+  const ClientTraffic& clients = *meter.clients_of("shoal");
+  CHECK(clients.requests() == 10);
+  now += 20s;
+  tell(Kind::kOldTraffic, row("next", 4) + row("BACKEND", 5015, 2));
+  CHECK(clients.bucket(now, 0).requests == 1);
+  CHECK(clients.bucket(now, 1).requests == 0);
+  CHECK(clients.bucket(now, 2).failures == 2);
+  CHECK(clients.bucket(now + 3min, 17).requests == 0);
+}
+
+TEST_CASE_FIXTURE(Metering, "Failures in the stick table count once, and those of a long gap are no burst") {
+  const auto tell_table = [this](int count) {
+    const std::string reply = "# table: shoal_closed, type: string, size:2048, used:1\n0x5a0: key=shoal use=0 exp=0 " +
+                              ("shard=0 http_req_cnt=" + std::to_string(count)) + "\n";
+    meter.on_event(now, {.kind = Kind::kReply, .command = haproxy::CommandKind::kShowFailures, .text = reply});
+  };
+  tell(Kind::kDown);
+  now += 10min;
+  tell(Kind::kUp);
+  tell_table(40);
+  tell(Kind::kReply, row("BACKEND", 5000));
+  tell_table(43);
+  tell(Kind::kReply, row("BACKEND", 0));  // Somebody has cleared the counters.
+  tell_table(43);
+  const BackendTraffic traffic = take();
+  CHECK(traffic.requests == 3);
+  CHECK(traffic.errors == 3);
+  CHECK(traffic.requests_per_task == 0);
+  CHECK(meter.clients_of("shoal")->failures() == 3);
 }
 
 TEST_CASE_FIXTURE(Metering, "Counters that a new process has inherited are not new requests") {

@@ -1,5 +1,6 @@
 # Builds the unit tests of src/status/ as one doctest binary. They reuse the harness in test/unit/sidecar/.
 unit_status_sources = files(
+  'backend_labels_test.cc',
   'dropped_logs_test.cc',
   'file_blockers_test.cc',
   'file_log_test.cc',

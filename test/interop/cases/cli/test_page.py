@@ -321,3 +321,16 @@ def test_the_page_shows_each_change_while_it_is_open(scene):
     check(browser.errors() == [], f"errors: {browser.errors()}")
     proxy.kill()
     wait_until(lambda: "No answer since" in browser.look("document.getElementById('alarm').textContent"), 15, "alarm")
+
+
+@test(seconds=120)
+def test_the_page_shows_the_errors_of_a_service_without_tasks(scene):
+    proxy = Proxy(scene)
+    task = serving_task(scene, proxy, "shop-1", "shop.test", backend="shop")
+    check(task.stop() == 0, "the task's exit code")
+    wait_until(lambda: not proxy.server_row(task), 60, "the proxy to forget the server", every=0.2)
+    browser = browser_at(scene, proxy.metrics_port)
+    wait_shown(browser, "shop", "no task")
+    check(proxy.client.who("shop.test") == 503, "the route is served")
+    wait_shown(browser, "shop", "no task", "100 % errors")
+    check(list(services(browser)) == ["shop"] and browser.errors() == [], f"errors: {browser.errors()}")
