@@ -110,6 +110,8 @@ def check_stalled_downloads(site, count):
         check(site.requests() > site.limit_mib * 0.8, f"only {site.requests()} downloads were admitted")
         check(site.has_logged(IS_FULL), "the log does not mention the refusals")
         check("as many requests as fit" in str(site.proxy.get("/v1/findings")), "doctor does not learn of the refusals")
+        wait_until(lambda: sample(site.proxy.metrics(), "shoal_requests_failed_total", backend="crowded")
+                   >= count - site.requests(), 20, "the refusals among the failed requests")
     # HAProxy may keep a quarter of the budget for its next requests.
     wait_until(lambda: resident_kib(site.proxy.haproxy_pid()) < site.limit_mib * 1024 / 4, 30, "the memory to return")
     check(site.proxy.client.who(CROWDED) == "crowd", "the service does not answer afterwards")
