@@ -6,6 +6,7 @@
 #include "app/common/haproxy_request.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/stall_guard.h"
+#include "reactor/process/process_info.h"
 
 namespace shoal::app {
 namespace {
@@ -89,8 +90,24 @@ class RuntimeStreams::Line final : public reactor::ClientStreamHandler {
       fail(begun.error());
     } else if (socket.kind == Kind::kTcp) {
       return;  // on_opened or on_closed.
+    } else if (which_ == haproxy::Stream::kMain) {
+      remember_listener();
     }
     owner_.loop_.post([this] { tell(); });
+  }
+
+  /// Remembers the process that has created the socket, or its master, which outlasts a reload.
+  void remember_listener() {
+    const Result<pid_t> peer = stream_.peer_pid();
+    const pid_t parent = peer.ok() && peer.value() > 0 ? reactor::parent_of(peer.value()) : 0;
+    if (parent <= 0) return;
+    listener_ = reactor::same_program(parent, peer.value()) ? parent : peer.value();
+    listener_start_ticks_ = reactor::footprint_of(listener_).start_ticks;
+  }
+
+  [[nodiscard]] bool is_listener_alive() const {
+    const reactor::ProcessFootprint now = listener_ > 0 ? reactor::footprint_of(listener_) : reactor::ProcessFootprint();
+    return now.resident_bytes > 0 && now.start_ticks == listener_start_ticks_;
   }
 
   void tell() {
@@ -108,7 +125,8 @@ class RuntimeStreams::Line final : public reactor::ClientStreamHandler {
 
   void fail(const Error& why) {
     state_ = State::kFailed;
-    const bool is_nobody = why.code == ECONNREFUSED || why.code == ENOENT;
+    // A HAProxy whose socket has been deleted keeps serving, so it must not count as gone.
+    const bool is_nobody = why.code == ECONNREFUSED || (why.code == ENOENT && !is_listener_alive());
     failure_ = is_nobody ? RuntimeFailure::kNobody : RuntimeFailure::kOther;
     why_ = why.message;
   }
@@ -131,6 +149,8 @@ class RuntimeStreams::Line final : public reactor::ClientStreamHandler {
   State state_ = State::kClosed;
   RuntimeFailure failure_ = RuntimeFailure::kOther;
   std::string why_;
+  pid_t listener_ = 0;
+  std::uint64_t listener_start_ticks_ = 0;
 };
 
 RuntimeStreams::RuntimeStreams(reactor::Loop& loop, const std::vector<config::RuntimeSocket>& sockets,

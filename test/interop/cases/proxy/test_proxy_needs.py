@@ -9,7 +9,7 @@ import shutil
 import socket
 import subprocess
 
-from rig import SHOAL, accepts_tcp, check, free_port, own_network, own_tmpfs, released, test, wait_until
+from rig import SHOAL, accepts_tcp, check, free_port, hold_true, own_network, own_tmpfs, released, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import said
 from rig.proxy.authorities import Authority
@@ -215,3 +215,20 @@ def test_a_file_that_one_backends_servers_lack_stops_no_other_service(scene):
         event()
         check(site.lines_in_force() == "good", "the lines are lost")
         site.proxy.wait_refused(shop, str(roots))
+
+
+@test(seconds=240)
+def test_a_renewal_keeps_the_old_worker_while_a_serving_haproxy_has_no_socket(scene):
+    site = Site(scene, start=False)
+    site.proxy.start()
+    task = serving_task(scene, site.proxy, "web", APP, listen="127.0.0.1:0", worker=["--bind", "reuse"])
+    # A directory in the template's place keeps the proxy from making the socket again.
+    (site.dir / "haproxy.cfg.template").unlink()
+    (site.dir / "haproxy.cfg.template").mkdir()
+    with site.proxy.socket_hidden():
+        doctor.wait_for(site.proxy, "HAProxy does not answer")
+        hold_true(lambda: site.client.who(APP) == "web", 6, "the service, until a missing HAProxy would count as gone")
+        done = subprocess.run([SHOAL, "renew", "--reload", str(task.pid)], capture_output=True, text=True, timeout=120,
+                              check=False)
+        check(done.returncode == 1, f"the renewal has ended with {done.returncode}:\n{done.stdout}{done.stderr}")
+        site.client.expect({APP: "web"})
