@@ -4,7 +4,7 @@ hold_script_cc = custom_target('hold_script.cc', input: '../../../packaging/hold
     '#include "app/haproxy/haproxy_program.h"', 'std::string_view shoal::app::hold_script_text() { return R"lua(', ')lua"; }'])
 app_haproxy_sources = files('config_writer.cc', 'connect_result.cc', 'file_check.cc',
   'file_preflight.cc', 'haproxy_look.cc', 'haproxy_program.cc', 'haproxy_reload.cc', 'pool_file.cc', 'reload_hints.cc',
-  'refusing_servers.cc', 'runtime_streams.cc')
+  'marked_haproxy.cc', 'refusing_servers.cc', 'runtime_streams.cc')
 app_haproxy_deps = [app_common_dep, app_inspect_dep, haproxy_dep, sidecar_dep, task_dep, admin_dep, status_dep]
 app_haproxy_lib = static_library('app-haproxy', app_haproxy_sources, hold_script_cc, implicit_include_directories: false,
   cpp_args: app_haproxy_root + version_args, dependencies: app_haproxy_deps)

@@ -74,8 +74,7 @@ bool is_haproxy_stopping(const config::Config& config) {
 
 Result<void> lock_proxy_directory(const config::Config& config, const std::string& path, bool replaces,
                                   reactor::AppendFile& lock) {
-  constexpr mode_t kOwnerOnly = 0600;
-  Result<void> locked = lock.open(path, kOwnerOnly);
+  Result<void> locked = lock.open(path, kLockFileMode);
   const auto is_taken = [&locked] { return !locked.ok() && locked.error().code == EWOULDBLOCK; };
   if (!is_taken()) return locked;
 
@@ -84,7 +83,7 @@ Result<void> lock_proxy_directory(const config::Config& config, const std::strin
   Instant give_up_at = loop.now() + kUnaskedExitWait;
   bool has_asked = false;
   reactor::Timer timer(loop, [&] {
-    locked = lock.open(path, kOwnerOnly);
+    locked = lock.open(path, kLockFileMode);
     if (!is_taken() || loop.now() >= give_up_at) return loop.stop();
     if (!has_asked && loop.now() >= ask_at && (replaces || is_haproxy_stopping(config))) {
       const pid_t holder = holder_of_lock(path);

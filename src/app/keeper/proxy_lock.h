@@ -13,6 +13,7 @@ namespace shoal::app {
 /// This signal makes shoal exit but leave its HAProxy running, so that the next shoal can adopt that HAProxy. Older
 /// releases have no handler and are killed by the signal, which has the same effect.
 inline constexpr int kMakeWaySignal = SIGALRM;
+inline constexpr mode_t kLockFileMode = 0600;
 
 /// Opens and locks the file `path`. If another proxy holds the lock, blocks for a few seconds in case the holder exits.
 /// Sends kMakeWaySignal to the holder if `replaces` is true, or if the holder is already stopping and only waiting for

@@ -4,6 +4,7 @@
 #include <csignal>
 #include <utility>
 
+#include "app/haproxy/marked_haproxy.h"
 #include "base/check.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
@@ -40,7 +41,7 @@ ProxyProcess::ProxyProcess(reactor::Loop& loop, const std::string& socket, Ended
       adopted_(loop, [this] { on_ended(-1); }),
       reload_signal_(loop, [this](pid_t) { signal(SIGUSR2); }),
       ended_(std::move(ended)),
-      mark_("SHOAL_SUPERVISED=" + socket) {}
+      mark_(haproxy_mark(socket)) {}
 
 Result<pid_t> ProxyProcess::start(const std::vector<std::string>& argv, std::vector<std::string> env, int stderr_fd) {
   SHOAL_ASSERT(pid() == 0);

@@ -15,6 +15,7 @@
 #include "app/haproxy/config_writer.h"
 #include "app/haproxy/haproxy_look.h"
 #include "app/haproxy/haproxy_program.h"
+#include "app/haproxy/marked_haproxy.h"
 #include "app/keeper/idle_watch.h"
 #include "app/keeper/proxy_lock.h"
 #include "app/keeper/proxy_process.h"
@@ -23,6 +24,7 @@
 #include "keeper/keeper.h"
 #include "keeper/note_log.h"
 #include "keeper/routine_lines.h"
+#include "reactor/fs/directory.h"
 #include "reactor/fs/output_relay.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/process/process.h"
@@ -116,6 +118,7 @@ class SupervisedApp {
   void on_signal(int signal, pid_t sender) {
     if (signal == kReplyReload || signal == kReplyNoReload) {
       if (sidecar_.pid() == 0 || sender != sidecar_.pid()) return;
+      restore_lock();
       return drive([&](Instant now) { keeper_.on_rendered(now, signal == kReplyReload, out_); });
     }
     if (signal == SIGHUP || signal == SIGUSR2) {
@@ -125,6 +128,16 @@ class SupervisedApp {
     }
     if (signal == kMakeWaySignal) return make_way();
     drive([&](Instant now) { keeper_.on_stop_signal(now, signal == SIGQUIT, out_); });
+  }
+
+  /// Locks proxy.dir anew if the lock's file has been deleted. The sidecar notices that, and sends a reply signal.
+  void restore_lock() {
+    if (lock_ == nullptr || is_lock_wanted_) return;
+    const std::string path = lock_->path();
+    if (const reactor::StallCheck stalls; reactor::owner_of(path) || stalls.has_met_one()) return;
+    lock_->close();
+    // After a failure the file is still missing, so the sidecar asks again.
+    if (lock_->open(path, kLockFileMode).ok()) lock_->keep_only_lock();
   }
 
   void make_way() {
@@ -167,6 +180,11 @@ class SupervisedApp {
   void on_look(HaproxyLook::Answer answer, pid_t pid) {
     keeper::Looked looked = keeper::Looked::kForeign;
     unreachable_ = look_.failure();
+    if (answer == HaproxyLook::Answer::kNobody && proxy_.pid() == 0) {
+      // A second HAProxy could not get the ports. The sidecar has the one that is adopted make its sockets again.
+      pid = master_without_socket(config_);
+      if (pid != 0) answer = HaproxyLook::Answer::kHaproxy;
+    }
     switch (answer) {
       case HaproxyLook::Answer::kNobody: looked = keeper::Looked::kNobody; break;
       case HaproxyLook::Answer::kSilent: looked = keeper::Looked::kSilent; break;

@@ -30,6 +30,7 @@ app_proxy_sources = files(
   'haproxy/lines_check.cc',
   'haproxy/lines_search.cc',
   'haproxy/lines_trial.cc',
+  'haproxy/lost_files.cc',
   'haproxy/port_check.cc',
   'haproxy/proxy_files.cc',
   'haproxy/proxy_inputs.cc',

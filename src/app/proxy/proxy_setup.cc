@@ -99,9 +99,7 @@ std::string why_no_port(const std::optional<Endpoint>& where, const std::string&
 
 Result<void> make_proxy_directories(const config::Config& config) {
   const proxy::Files files(config.proxy.dir);
-  const std::string parent = config.proxy.dir.substr(0, config.proxy.dir.rfind('/'));
-  if (!parent.empty()) static_cast<void>(reactor::make_directories(parent, 0755));
-  Result<void> made = reactor::make_directories(files.copies, kPrivateDirectory);
+  Result<void> made = make_proxy_dir(config);
   for (const std::string& file : {files.route_map, files.https_map, files.crt_list}) {
     if (made.ok() && !reactor::owner_of(file)) made = update_file(file, "", kPublicFile);
   }
@@ -145,16 +143,6 @@ Result<void> prepare_certificates(const config::Config& config) {
 bool drops_all_lines(const config::Config& config) {
   return config.proxy.lines.empty() &&
          !last_good_lines(proxy::Files(config.proxy.dir)).value_or(proxy::Lines()).empty();
-}
-
-bool is_closed_to_strangers(const config::Gossip& gossip) {
-  return !gossip.enabled || gossip.has_key() || gossip.bind.addr.is_loopback();
-}
-
-Result<void> update_closed_mark(const proxy::Files& files, const config::Gossip& gossip) {
-  if (is_closed_to_strangers(gossip)) return update_file(files.closed_mark, "", kPublicFile);
-  reactor::remove_file(files.closed_mark);
-  return {};
 }
 
 }  // namespace

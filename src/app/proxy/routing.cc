@@ -59,6 +59,7 @@ void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteServic
   auth_ = std::make_unique<AuthWatch>(loop_, config_, log_, *route_service_, *reloads_);
   memory_ = std::make_unique<MemoryGuard>(loop_, config_, log_, core, *reloads_);
   serve_passwords();
+  reloads_->on_lost_sockets([this] { serve_passwords(); });
   if (config_.proxy.https) {
     https_ = std::make_unique<HttpsService>(
         loop_, config_, log_, core, *reloads_, [this] { return served_hosts(); }, [this] { return routed_hosts(); });

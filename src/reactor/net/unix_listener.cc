@@ -152,7 +152,7 @@ UnixListener::UnixListener(Loop& loop, UnixListenerHandler& handler, std::uint32
 UnixListener::~UnixListener() { close(); }
 
 Result<void> UnixListener::listen(const std::string& name, int backlog, bool advises) {
-  SHOAL_ASSERT(!is_open());
+  watch_.close();
   const auto fail = [&](int code) {
     Error error = system_error(code, "cannot listen on " + name, advises);
     if (advises) error.message += advice(code, is_abstract(name));

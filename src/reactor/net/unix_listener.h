@@ -80,7 +80,7 @@ class UnixListener {
 
   /// `name` is a path or, with '@' in front, an abstract name. The error names it and the fix; EADDRINUSE when another
   /// process answers there. `backlog` is the length of the kernel's queue. The fix is written for control.socket, and
-  /// is left out unless `advises` is set. REQUIRES: not open.
+  /// is left out unless `advises` is set. Call it again if the file is deleted; the connections stay open.
   [[nodiscard]] Result<void> listen(const std::string& name, int backlog = 16, bool advises = true);
   /// Closes all connections, and removes the file if it is still ours.
   void close();

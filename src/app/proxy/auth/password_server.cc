@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "reactor/fs/directory.h"
+
 namespace shoal::app {
 namespace {
 
@@ -33,7 +35,7 @@ PasswordServer::PasswordServer(reactor::Loop& loop, Log& log)
       timer_(loop, [this] { advance(); }) {}
 
 void PasswordServer::listen(const std::string& socket) {
-  if (listener_.is_open()) return;
+  if (listener_.is_open() && reactor::owner_of(socket)) return;
   const Result<void> listens = listener_.listen(socket, kPasswordBacklog, /*advises=*/false);
   listen_fault_ = listens.ok() ? "" : listens.error().message;
   if (!listens.ok()) log_.error("passwords cannot be checked outside HAProxy", {{"reason", listen_fault_}});

@@ -5,6 +5,7 @@
 
 #include "app/proxy/haproxy/proxy_files.h"
 #include "certificates/report/host_report.h"
+#include "reactor/fs/directory.h"
 
 namespace shoal::app {
 namespace {
@@ -42,8 +43,15 @@ HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Lo
   }
   if (config.acme.email.empty()) return;
   orders_.emplace(loop, config, log, store_, handshakes_, [this] { return orderable_hosts(); });
-  const Result<void> listens = challenges_.emplace(loop, orders_->dir().webroot).listen(challenge_socket_of(config));
-  if (!listens.ok()) log.error("ACME challenges cannot be answered", {{"reason", listens.error().message}});
+  challenges_.emplace(loop, orders_->dir().webroot);
+  const auto listen = [this, &config, &log] {
+    const Result<void> listens = challenges_->listen(challenge_socket_of(config));
+    if (!listens.ok()) log.error("ACME challenges cannot be answered", {{"reason", listens.error().message}});
+  };
+  listen();
+  reloads.on_lost_sockets([&config, listen] {
+    if (!reactor::owner_of(challenge_socket_of(config))) listen();
+  });
 }
 
 void HttpsService::handle_requests(admin::ApiDispatcher& api) {

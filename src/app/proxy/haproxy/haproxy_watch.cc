@@ -3,9 +3,11 @@
 #include <utility>
 
 #include "app/haproxy/haproxy_program.h"
+#include "app/haproxy/marked_haproxy.h"
 #include "base/words.h"
 #include "haproxy/words.h"
 #include "proxy/closed_backends.h"
+#include "reactor/fs/directory.h"
 #include "reactor/process/process_info.h"
 
 namespace shoal::app {
@@ -61,12 +63,15 @@ void HaproxyWatch::poll() {
   if (is_gone_) return;
   if (loop_.now() >= look_at_) {
     look_at_ = loop_.now() + kWatchInterval;
+    if (master_ <= 1) master_ = master_without_socket(config_);
     is_gone_ = master_ <= 1 || !reactor::user_of(master_);
   }
   if (!is_gone_) return wake_at(look_at_);
   master_ = 0;
   worker_ = 0;
 }
+
+bool HaproxyWatch::lacks_socket() const { return master_ > 1 && !reactor::owner_of(config_.haproxy.sockets[0].name); }
 
 const std::string* HaproxyWatch::loaded_mark() {
   if (!is_up()) return nullptr;

@@ -135,8 +135,8 @@ bool LinesTrial::choose(const proxy::Backends& routed, const proxy::Inputs& inpu
   bool may_close_any = haproxy_.is_gone();
   if (!is_chosen_ && !may_close_any) {
     const std::string* const loaded = haproxy_.loaded_mark();
-    if (loaded == nullptr) return true;
-    may_close_any = proxy::marks_closed_backend(*loaded);
+    if (loaded == nullptr && !haproxy_.lacks_socket()) return true;
+    may_close_any = loaded != nullptr && proxy::marks_closed_backend(*loaded);
   }
   if (!may_close_any) {
     request.closable.emplace();

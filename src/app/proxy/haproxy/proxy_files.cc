@@ -41,6 +41,22 @@ Result<void> update_file(const std::string& path, std::string_view text, mode_t 
   return present.ok() && present.value() == text ? Result<void>() : reactor::replace_file(path, text, mode);
 }
 
+Result<void> make_proxy_dir(const config::Config& config) {
+  const std::string parent = config.proxy.dir.substr(0, config.proxy.dir.rfind('/'));
+  if (!parent.empty()) static_cast<void>(reactor::make_directories(parent, 0755));
+  return reactor::make_directories(proxy::Files(config.proxy.dir).copies, kPrivateDirectory);
+}
+
+bool is_closed_to_strangers(const config::Gossip& gossip) {
+  return !gossip.enabled || gossip.has_key() || gossip.bind.addr.is_loopback();
+}
+
+Result<void> update_closed_mark(const proxy::Files& files, const config::Gossip& gossip) {
+  if (is_closed_to_strangers(gossip)) return update_file(files.closed_mark, "", kPublicFile);
+  reactor::remove_file(files.closed_mark);
+  return {};
+}
+
 Result<void> save_scripts(const proxy::Files& files) {
   Result<void> saved = update_file(files.hold_script, hold_script_text(), kPublicFile);
   if (saved.ok()) saved = update_file(files.routes_script, proxy::routes_script_text(), kPublicFile);

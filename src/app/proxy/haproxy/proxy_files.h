@@ -24,6 +24,11 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 
 /// Replaces the file atomically, unless its content already equals `text`.
 [[nodiscard]] Result<void> update_file(const std::string& path, std::string_view text, mode_t mode);
+/// Creates proxy.dir with its parents, and the directory for the copies of certificates.
+[[nodiscard]] Result<void> make_proxy_dir(const config::Config& config);
+[[nodiscard]] bool is_closed_to_strangers(const config::Gossip& gossip);
+/// Creates or removes files.closed_mark.
+[[nodiscard]] Result<void> update_closed_mark(const proxy::Files& files, const config::Gossip& gossip);
 /// Writes the Lua scripts that haproxy.cfg loads.
 [[nodiscard]] Result<void> save_scripts(const proxy::Files& files);
 /// Writes the other files that the template for these options refers to, such as error pages.

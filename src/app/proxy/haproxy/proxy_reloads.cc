@@ -8,6 +8,7 @@
 
 #include "app/common/render_reply.h"
 #include "app/proxy/certificates/certificate_store.h"
+#include "app/proxy/haproxy/https_sources.h"
 #include "app/proxy/haproxy/port_check.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/hash.h"
@@ -85,6 +86,7 @@ ProxyReloads::ProxyReloads(reactor::Loop& loop, const config::Config& config, Lo
   const Result<std::string> text = reactor::read_file(files_.config_template, kStateFileSizeMax);
   if (!text.ok()) return;
   written_hash_ = hash64(as_bytes(text.value()));
+  lost_files_.read_spelling(text.value());
   if (text.value().find(files_.default_list) != std::string::npos) written_default_ = saved_default_certificate(files_);
 }
 
@@ -104,6 +106,8 @@ void ProxyReloads::on_hangup() {
   is_forced_ = is_forced_ || before != read_.inputs;
   backends_.merge(wanted_backends(config_, lines(), {}));
   disk_retry_.reset();
+  restore_retry_.reset();
+  look_for_lost_at_ = {};
   reload_.reloader().reset_backoff(loop_.now());
 }
 
@@ -125,6 +129,7 @@ void ProxyReloads::poll() {
   if (stage_ == Stage::kRendering && !writer_.is_rereading()) reload_if_needed();
   if (stage_ != Stage::kIdle) return;
   reload_if_adopted();
+  restore_lost_files();
   repair_if_gone();
   if (trial_.choose(routed_, read_.inputs)) return;
   is_forced_ = is_forced_ || has_other_default();
@@ -195,7 +200,7 @@ void ProxyReloads::on_lines_chosen(bool needs_reload) {
 void ProxyReloads::repair_if_gone() {
   if (!haproxy_.is_gone()) {
     repair_at_ = kNever;
-    return;
+    return repair_timer_.at(look_for_lost_at_);
   }
   repair_at_ = earlier(repair_at_, loop_.now() + kFirstRepairWait);
   if (loop_.now() >= repair_at_) {
@@ -205,6 +210,30 @@ void ProxyReloads::repair_if_gone() {
     must_write_ = must_restore_ = true;
   }
   repair_timer_.at(repair_at_);
+}
+
+/// Makes proxy.dir again, and has its lock and its sockets made again, if one of them has been deleted.
+void ProxyReloads::restore_lost_files() {
+  if (loop_.now() < look_for_lost_at_) return;
+  look_for_lost_at_ = loop_.now() + kLostReloadCheck;
+  if (loop_.now() < restore_retry_.not_before()) return;
+  const std::string lost = lost_files_.find();
+  if (lost.empty()) return restore_retry_.reset();
+  if (restore_retry_.fail(loop_.now(), lost, rng_)) {
+    log_.warn("a file of the proxy has been deleted, and is made again", {{"file", lost}});
+  }
+  // If this fails, so does the write of the template, which reports the cause.
+  if (make_proxy_dir(config_).ok()) {
+    if (config_.proxy.https && config_.proxy.certificates.starts_with(config_.proxy.dir + "/")) {
+      static_cast<void>(reactor::make_directories(config_.proxy.certificates, kPrivateDirectory));
+    }
+    if (!reactor::owner_of(files_.lock)) writer_.reply_to_parent(kReplyNoReload);  // The parent holds the lock.
+    for (const auto& listen : socket_makers_) listen();
+  }
+  lost_files_.change_spelling();
+  must_write_ = must_restore_ = true;
+  is_forced_ = is_forced_ || !haproxy_.is_gone();
+  disk_retry_.reset();
 }
 
 /// Has the owners of HAProxy's maps and lists write them again if one is missing. Returns true while that goes on.
@@ -228,6 +257,7 @@ void ProxyReloads::write_template() {
   if (certificates_ != nullptr) written_default_ = certificates_->default_file();
   proxy::ConfigOptions options = config_options(config_, read_.inputs);
   options.default_certificate = written_default_;
+  lost_files_.spell(options.files);
   const std::string text = proxy::config_template(options, trial_.for_template(), backends_);
   const bool must_restore = std::exchange(must_restore_, false);
   written_mark_ = trial_.mark();
@@ -244,6 +274,8 @@ void ProxyReloads::write_template() {
     if (saved.ok()) saved = save_side_files(options);
     if (saved.ok() && certificates_ != nullptr) saved = prepare_certificates_for_reload(files_, *certificates_);
     if (saved.ok()) saved = update_file(files_.config_template, text, kPrivateFile);
+    if (saved.ok() && must_restore) saved = update_closed_mark(files_, config_.gossip);
+    if (saved.ok() && must_restore) saved = save_https_sources(config_);
     if (saved.ok() && written_default_.empty()) remove_unused_default_list(files_);
     return saved;
   });
@@ -276,6 +308,8 @@ void ProxyReloads::reload_if_needed() {
     write_at_ = loop_.now() + kRepairInterval;
     return;
   }
+  // Only the parent can reload a HAProxy that the sidecar cannot reach.
+  if (!haproxy_.is_up() && haproxy_.lacks_socket()) return writer_.reply_to_parent(kReplyReload);
   stage_ = Stage::kMarking;
   // Mark the running process as replaced, so that it forwards its last requests to the new process. Reload even if
   // marking fails, because the old process then simply routes those requests itself.

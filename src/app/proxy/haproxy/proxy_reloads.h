@@ -22,6 +22,7 @@
 #include "app/haproxy/haproxy_reload.h"
 #include "app/proxy/haproxy/cli_session.h"
 #include "app/proxy/haproxy/lines_trial.h"
+#include "app/proxy/haproxy/lost_files.h"
 #include "app/proxy/haproxy/proxy_inputs.h"
 #include "base/retry_state.h"
 #include "certificates/certificate_list.h"
@@ -43,6 +44,8 @@ class ProxyReloads {
   void on_hangup();
   /// Registers the owner of the route map or of the lists of certificates, which must save them when `save` is called.
   void on_lost_lists(std::function<void()> save) { list_savers_.push_back(std::move(save)); }
+  /// Registers the owner of a socket in proxy.dir, which must make it again if it is missing when `listen` is called.
+  void on_lost_sockets(std::function<void()> listen) { socket_makers_.push_back(std::move(listen)); }
   /// Forces a reload, for a change to HAProxy's files that cannot be applied through the runtime socket.
   void request_reload() { is_forced_ = true; }
   /// Is like request_reload(), but does nothing if HAProxy is about to be told to reload anyway.
@@ -90,6 +93,7 @@ class ProxyReloads {
   void follow_trial();
   void on_lines_chosen(bool needs_reload);
   void repair_if_gone();
+  void restore_lost_files();
   [[nodiscard]] bool awaits_lost_lists();
   void write_template();
   void on_written(const Result<void>& written);
@@ -125,6 +129,10 @@ class ProxyReloads {
   std::uint64_t written_hash_ = 0;
   std::string written_mark_;  // This identifies the lines in the written template.
   std::vector<std::function<void()>> list_savers_;
+  std::vector<std::function<void()>> socket_makers_;
+  LostFiles lost_files_{config_};
+  RetryState restore_retry_;
+  Instant look_for_lost_at_{};
   Instant lists_due_at_ = kNever;
   Instant repair_at_ = kNever;
   std::string port_fault_;

@@ -6,6 +6,7 @@ import contextlib
 import os
 import pathlib
 import shutil
+import signal
 import socket
 import subprocess
 
@@ -232,3 +233,38 @@ def test_a_renewal_keeps_the_old_worker_while_a_serving_haproxy_has_no_socket(sc
                               check=False)
         check(done.returncode == 1, f"the renewal has ended with {done.returncode}:\n{done.stdout}{done.stderr}")
         site.client.expect({APP: "web"})
+
+
+@test(seconds=300)
+def test_deleted_sockets_come_back_by_themselves_and_at_a_replacement(scene):
+    site = Site(scene)
+    load = RoutedLoad([site.client], {APP: "web"}, threads=2)
+    sockets = set(site.dir.glob("*.sock"))
+    for name in "first", "second", "replaced":
+        if name == "replaced":
+            site.proxy.signal(signal.SIGALRM)
+            site.proxy.wait(20)
+        for path in sockets:
+            path.unlink()
+        if name == "replaced":
+            site.proxy.start()
+        wait_until(lambda: all(path.exists() for path in sockets), 90, f"the {name} sockets")
+        serving_task(scene, site.proxy, name, f"{name}.test")
+        site.wait_no_finding(".sock")
+    load.finish()
+
+
+@test(seconds=300)
+def test_a_deleted_directory_comes_back_with_its_lock(scene):
+    site = Site(scene, https=True)
+    for name in "serving", "crashed":
+        site.dir.rename(scene.path(name))
+        if name == "crashed":
+            site.crash()
+        wait_until(lambda: all((site.dir / one).exists() for one in ("lock", "admin.sock", "lines.json")), 90, "files")
+        check(site.lines_in_force() == "good", "the lines are lost")
+        serving_task(scene, site.proxy, name, f"{name}.test")
+        for path in site.dir, site.dir / "loaded", site.dir / "certificates":
+            check(path.stat().st_mode & 0o777 == 0o700, f"{path} is not private")
+        code, _, errors = said("-c", site.proxy.config)
+        check(code == 69 and "another proxy uses" in errors, f"a second proxy has ended with {code}: {errors}")
