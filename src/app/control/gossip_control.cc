@@ -80,8 +80,25 @@ Result<void> GossipControl::open(std::uint16_t number) {
     config_.role == config::Role::kSidecar ? serve_commands_with_tokens() : limit_to_own_token();
   }
   const std::uint16_t port = gossip_.is_on() ? gossip_.bound_port() : number;
-  const auto opened = server_.open(config_.control, config::to_text(*config_.role), port);
-  return opened.ok() && config_.http.bind ? server_.open_http(*config_.http.bind) : opened;
+  Result<void> opened = server_.open(config_.control, config::to_text(*config_.role), port);
+  if (!opened.ok() || !config_.http.bind) return opened;
+  if (!config_.proxy.is_on) return server_.open_http(*config_.http.bind);
+  open_proxy_http();
+  return {};
+}
+
+/// A proxy's services matter more than its metrics, so a port that it cannot have does not stop it.
+void GossipControl::open_proxy_http() {
+  const Result<void> opened = server_.open_http(*config_.http.bind);
+  if (opened.ok()) return status_.set_http_finding(std::nullopt);
+  Rng rng(reactor::entropy_u64());
+  const std::string& reason = opened.error().message;
+  if (http_retry_.fail(loop_.now(), reason, rng))
+    log_.error("the proxy serves without http.bind", {{"reason", reason}});
+  status_.set_http_finding(admin::Finding{"http.bind", reason,
+                                          "metrics, health checks and the status page cannot be reached",
+                                          "make that address available, which the proxy notices within a minute"});
+  http_timer_.at(http_retry_.not_before());
 }
 
 /// A task with a token can ask questions and change itself. The proxies and the other tasks would ignore anything else.

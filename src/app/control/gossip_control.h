@@ -22,6 +22,7 @@
 #include "app/control/steer_api.h"
 #include "app/control/token_api.h"
 #include "app/gossip/gossip_driver.h"
+#include "base/retry_state.h"
 
 namespace shoal::app {
 
@@ -35,9 +36,12 @@ class GossipControl {
   GossipControl& operator=(const GossipControl&) = delete;
 
   /// Listens, for HTTP too where that is set. REQUIRES: gossip is bound. The error names the setting. `number` takes
-  /// the place of gossip's port in the socket's name where gossip is off.
+  /// the place of gossip's port in the socket's name where gossip is off. A proxy goes on without HTTP, and retries.
   [[nodiscard]] Result<void> open(std::uint16_t number = config::kGossipPort);
-  void close() { server_.close(); }
+  void close() {
+    http_timer_.stop();
+    server_.close();
+  }
   /// As GossipHandler::on_response; false when the answer is not to a question of this class.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
     return queries_.on_response(token, from, payload) || haproxies_.on_response(token, from, payload) ||
@@ -62,6 +66,7 @@ class GossipControl {
  private:
   [[nodiscard]] Result<void> check_needs(admin::Needs needs) const;
   void tell_report(std::uint64_t ref, const serf::QueryEvent& query, const announce::ReportRequest& request);
+  void open_proxy_http();
   void find_trouble_for_report();
   void serve_commands_with_tokens();
   void limit_to_own_token();
@@ -89,6 +94,8 @@ class GossipControl {
   RenewApi renew_api_;
   MaintenanceApi maintenance_api_;
   StallReport stalls_;
+  RetryState http_retry_;
+  reactor::Timer http_timer_{loop_, [this] { open_proxy_http(); }};
   // Only a sidecar that checks tokens has these two.
   std::unique_ptr<TokenApi> token_api_;
   std::unique_ptr<CallServer> calls_;

@@ -135,6 +135,7 @@ void StatusDesk::answer(const Waiting& waiting) {
 void StatusDesk::deliver_findings(const Waiting& waiting, std::vector<admin::Finding> found) {
   gossip_.find_trouble(found);
   StallReport::find_trouble(found);
+  if (http_finding_) found.push_back(*http_finding_);
   for (admin::Finding& finding : found) {
     finding.node = gossip_.name();
     adapt(finding);

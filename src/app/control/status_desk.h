@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "admin/api_dispatcher.h"
 #include "app/control/haproxy_directory.h"
@@ -34,6 +35,8 @@ class StatusDesk {
   // Each of these calls `done` once, inside the call or later.
   void list_servers(OnServers done);
   void find_trouble(OnFindings done);
+  /// Sets the finding about http.bind, which is reported until it is set to nullopt.
+  void set_http_finding(std::optional<admin::Finding> finding) { http_finding_ = std::move(finding); }
 
  private:
   enum class Question : std::uint8_t { kHealth, kReady, kStatus, kServers, kFindings };
@@ -67,6 +70,7 @@ class StatusDesk {
   const Instant started_;
   InlineVector<Waiting, reactor::UnixListener::kConnectionsMax> waiting_;
   reactor::Timer timer_;
+  std::optional<admin::Finding> http_finding_;
 };
 
 }  // namespace shoal::app

@@ -256,10 +256,12 @@ TcpListener::TcpListener(Loop& loop, StreamPool& pool)
       }) {}
 
 Result<Endpoint> TcpListener::listen(const Endpoint& local, int backlog, Families families) {
+  // Only gossip has a socket for each family. The other callers name their setting in front of the message.
+  const char* const what = families == Families::kOwnOnly ? "the gossip TCP socket" : "a TCP socket";
   Result<OwnedFd> fd = bind_socket(local, {.type = SOCK_STREAM | SOCK_NONBLOCK,
                                            .reuse_address = true,
                                            .families = families,
-                                           .what = "the gossip TCP socket"});
+                                           .what = what});
   if (!fd.ok()) return fd.error();
   if (::listen(fd->get(), backlog) != 0) {
     return system_error(errno, "cannot listen on " + std::string(to_text(local).view()));

@@ -268,3 +268,14 @@ def test_a_deleted_directory_comes_back_with_its_lock(scene):
             check(path.stat().st_mode & 0o777 == 0o700, f"{path} is not private")
         code, _, errors = said("-c", site.proxy.config)
         check(code == 69 and "another proxy uses" in errors, f"a second proxy has ended with {code}: {errors}")
+
+
+@test(seconds=240)
+def test_a_proxy_serves_without_its_metrics_port_and_takes_it_when_it_is_free(scene):
+    site = Site(scene, start=False)
+    with socket.create_server(("127.0.0.1", site.proxy.metrics_port)):
+        site.start()
+        check(site.lines_in_force() == "good", "the lines are lost")
+        doctor.wait_for(site.proxy, "http.bind.*cannot bind a TCP socket")
+    site.wait_no_finding("http.bind")
+    check("shoal_routes" in site.proxy.metrics(), "there are no metrics")
