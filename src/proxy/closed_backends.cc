@@ -8,8 +8,6 @@
 namespace shoal::proxy {
 namespace {
 
-// This comment takes the place of a closed backend's lines.
-constexpr std::string_view kClosedComment = "#shoal_closed";
 constexpr std::string_view kClosedSuffix = "_closed";
 
 /// Returns `sections` with the backend's servers and rules removed. HAProxy answers 503 for a backend without servers.

@@ -10,6 +10,9 @@
 
 namespace shoal::proxy {
 
+/// This comment takes the place of a closed backend's lines, and follows a line that park_listener() has changed.
+inline constexpr std::string_view kClosedComment = "#shoal_closed";
+
 /// Changes `lines` so that the backend serves no request. Returns false if the backend has no lines of its own.
 [[nodiscard]] bool close_backend(Lines& lines, std::string_view backend);
 
@@ -19,7 +22,7 @@ inline constexpr std::string_view kLinesVariable = "proc.shoal_lines";
 [[nodiscard]] std::string lines_mark(const Lines& lines);
 /// Returns the line of the `global` section that sets the variable.
 [[nodiscard]] std::string lines_mark_line(const Lines& lines);
-/// Returns true if close_backend() has changed the lines with this mark.
+/// Returns true if close_backend() or park_listener() has changed the lines with this mark.
 [[nodiscard]] bool marks_closed_backend(std::string_view mark);
 
 }  // namespace shoal::proxy

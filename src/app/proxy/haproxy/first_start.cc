@@ -29,6 +29,7 @@ Result<void> FirstStart::choose(const route::Routes& routes, const proxy::Inputs
   if (choice.fault.empty() && good_ && good_ != lines_) {
     if (const LinesChoice second = search(*good_); second.lines) fallback_ = second.for_template;
   }
+  may_fall_back_ = fallback_ || (choice.lines && choice.lines == good_);
   return {};
 }
 
@@ -43,13 +44,17 @@ Result<void> FirstStart::write_template() const {
 }
 
 bool FirstStart::fall_back() {
-  if (!fallback_) return false;
-  const PortFaults ports = check_ports(config_, lines_, 0);
+  if (!std::exchange(may_fall_back_, false)) return false;
+  PortFaults ports = check_ports(config_, lines_, 0);
   if (!ports.of_proxy.empty()) return false;
   // The sidecar finds a fault of a port by itself, and also notices when it ends.
-  if (ports.of_lines.empty()) failed_ = {proxy::lines_mark(lines_), std::string(kExitsWithLines)};
-  lines_ = *fallback_;
-  fallback_.reset();
+  if (fallback_ && ports.of_lines.empty()) failed_ = {proxy::lines_mark(lines_), std::string(kExitsWithLines)};
+  proxy::Lines next = fallback_.value_or(lines_);
+  while (!(ports = check_ports(config_, next, 0)).of_lines.empty()) {
+    if (!ports.listener || !park_if_safe(config_, inputs_, *ports.listener, next)) break;
+  }
+  if (next == lines_) return false;
+  lines_ = std::move(next);
   return write_template().ok();
 }
 

@@ -20,7 +20,8 @@ class FirstStart {
   [[nodiscard]] Result<void> choose(const route::Routes& routes, const proxy::Inputs& inputs);
   /// Writes the template, and the error pages that it names.
   [[nodiscard]] Result<void> write_template() const;
-  /// Call this if HAProxy has exited before it was up. Returns true if the template now has the last good lines.
+  /// Call this if HAProxy has exited before it was up. Returns true if the template now has the last good lines,
+  /// with those of their addresses out of service that cannot be bound.
   [[nodiscard]] bool fall_back();
   /// Call this when the HAProxy that this process has started is up for the first time.
   void on_up() const;
@@ -38,6 +39,7 @@ class FirstStart {
   std::optional<proxy::Lines> fallback_;
   std::optional<FailedLines> failed_;
   std::string good_fault_;
+  bool may_fall_back_ = false;  // This is true until the second attempt, if there are good lines for it.
 };
 
 }  // namespace shoal::app

@@ -20,8 +20,11 @@ void LinesSearch::check(void (LinesSearch::*then)(const LinesFault&)) {
   proxy::Backends backends = wanted_backends(config_, choice_.for_template, {});
   backends.insert(request_.routed.begin(), request_.routed.end());
   check_.start(choice_.for_template, backends, request_.inputs, [this, then](LinesFault fault) {
+    unbound_.reset();
     if (fault.text.empty() && request_.master && !choice_.for_template.empty()) {
-      fault.text = check_ports(config_, choice_.for_template, *request_.master).of_lines;
+      const PortFaults ports = check_ports(config_, choice_.for_template, *request_.master);
+      fault.text = ports.of_lines;
+      unbound_ = ports.listener;
       fault.may_pass = !fault.text.empty();
     }
     (this->*then)(fault);
@@ -42,13 +45,15 @@ void LinesSearch::on_good_checked(const LinesFault& fault) {
   if (fault.text.empty()) return finish(request_.good);
   // These lines have worked before, so the cause lies in their surroundings.
   choice_.may_pass = true;
-  const bool may_close =
-      !choice_.closed.contains(fault.backend) && (!request_.closable || request_.closable->contains(fault.backend));
-  if (may_close && proxy::close_backend(choice_.for_template, fault.backend)) {
-    choice_.closed[fault.backend] = fault.text;
+  const std::string part =
+      unbound_ ? std::string(kClosedAddress).append(to_text(unbound_->address).view()) : fault.backend;
+  const bool may_close = !choice_.closed.contains(part) && (!request_.closable || request_.closable->contains(part));
+  if (may_close && (unbound_ ? park_if_safe(config_, request_.inputs, *unbound_, choice_.for_template)
+                             : proxy::close_backend(choice_.for_template, part))) {
+    choice_.closed[part] = fault.text;
     return check(&LinesSearch::on_good_checked);
   }
-  const auto first_fault = choice_.closed.find(fault.backend);
+  const auto first_fault = choice_.closed.find(part);
   choice_.good_fault = first_fault == choice_.closed.end() ? fault.text : first_fault->second;
   choice_.closed.clear();
   finish(std::nullopt);

@@ -3,7 +3,8 @@
 //
 //   1. the lines in the settings;
 //   2. the last good lines, which are the last with which HAProxy has served;
-//   3. the last good lines, with the backends closed whose own lines fail (proxy/closed_backends.h).
+//   3. the last good lines, with the backends closed whose own lines fail (proxy/closed_backends.h), and with the
+//      addresses out of service that cannot be bound (proxy/listeners.h).
 //
 // It never mixes the sets or leaves out a single line, because that line may be a `deny`.
 #pragma once
@@ -16,13 +17,17 @@
 #include <string>
 
 #include "app/proxy/haproxy/lines_check.h"
+#include "proxy/listeners.h"
 
 namespace shoal::app {
+
+/// In LinesChoice::closed, an address has this prefix. No backend's name has a space.
+inline constexpr std::string_view kClosedAddress = "bind ";
 
 struct LinesChoice {
   std::optional<proxy::Lines> lines;          // This is the chosen set, or nullopt if none has passed.
   proxy::Lines for_template;                  // This is `lines`, with the backends in `closed` closed.
-  std::map<std::string, std::string> closed;  // This has the reason for each closed backend.
+  std::map<std::string, std::string> closed;  // This has the reason for each closed backend or address.
   std::string fault;                          // This says why the first set has failed.
   std::string good_fault;                     // This says why the last good lines have failed, if no set has passed.
   bool may_pass = false;                      // If true, the cause of a fault may go away without a change of settings.
@@ -57,6 +62,7 @@ class LinesSearch {
   LinesCheck check_;
   Request request_;
   LinesChoice choice_;
+  std::optional<proxy::Listener> unbound_;  // The latest check has failed because of this listener.
   Done done_;
 };
 

@@ -182,6 +182,10 @@ void LinesTrial::on_searched(const LinesChoice& choice) {
 void LinesTrial::log_changes(const LinesChoice& choice) {
   for (const auto& [backend, reason] : choice.closed) {
     if (choice_.closed.contains(backend)) continue;
+    if (backend.starts_with(kClosedAddress)) {
+      log_.error("an address in proxy.lines is out of service", {{"reason", reason}, {"fix", kRestoreSurroundings}});
+      continue;
+    }
     log_.error("a backend is closed, because HAProxy refuses its lines",
                {{"backend", backend}, {"reason", reason}, {"fix", kRestoreSurroundings}});
   }
@@ -216,6 +220,11 @@ void LinesTrial::add_blockers(admin::Blockers& out) const {
                 kRestoreSurroundings, false);
   }
   for (const auto& [backend, reason] : choice_.closed) {
+    if (backend.starts_with(kClosedAddress)) {
+      add_blocker(out, admin::kCauseTemplate, backend, "an address is out of service: " + reason,
+                  "HAProxy does not listen there, so that the services can run", kRestoreSurroundings, false);
+      continue;
+    }
     add_blocker(out, admin::kCauseTemplate, "backend " + backend,
                 std::string("backend ").append(backend).append(" is closed: ").append(reason),
                 "it serves no request, so that the other services can run", kRestoreSurroundings, false);

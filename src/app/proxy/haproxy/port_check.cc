@@ -4,9 +4,11 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
+#include <utility>
 #include <vector>
 
 #include "app/haproxy/haproxy_program.h"
+#include "app/haproxy/marked_haproxy.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/words.h"
 #include "proxy/listeners.h"
@@ -20,7 +22,6 @@ namespace {
 
 /// Returns false only if the socket certainly belongs to no process of the HAProxy with this master.
 bool may_be_socket_of(pid_t master, ino_t inode) {
-  if (master <= 0) return false;
   const std::string wanted = "socket:[" + std::to_string(inode) + "]";
   std::vector<pid_t> family = reactor::children_of(master);
   family.insert(family.begin(), master);
@@ -53,7 +54,7 @@ bool may_bind_low_ports(pid_t master) {
   return (capabilities & kNetBindService) != 0;
 }
 
-std::string_view obstacle_to(const proxy::Listener& listener, pid_t master) {
+std::string_view obstacle_to(const config::Config& config, const proxy::Listener& listener, pid_t master) {
   constexpr std::string_view kTaken = "is in use by another program";
   bool is_held = false;
   bool is_taken = false;
@@ -61,7 +62,9 @@ std::string_view obstacle_to(const proxy::Listener& listener, pid_t master) {
     if (!proxy::exclude_each_other(listener, {{other.address, listener.address.port}, other.is_v6_only, "", false})) {
       return;
     }
-    (may_be_socket_of(master, other.inode) ? is_held : is_taken) = true;
+    // HAProxy may have been started again since the caller has found it gone.
+    const bool is_own = master > 0 ? may_be_socket_of(master, other.inode) : marked_holder_of(config, other.inode) != 0;
+    (is_own ? is_held : is_taken) = true;
   });
   if (is_taken) return kTaken;
   // A trial on :: would cover IPv4 too.
@@ -73,13 +76,18 @@ std::string_view obstacle_to(const proxy::Listener& listener, pid_t master) {
   return code == EACCES && !may_bind_low_ports(master) ? "needs root or CAP_NET_BIND_SERVICE" : "";
 }
 
+haproxy::Configuration configuration_of(const config::Config& config, const proxy::Inputs& inputs,
+                                        const proxy::Lines& lines) {
+  const std::array<haproxy::ConfigFile, 1> files = {
+      {{"haproxy.cfg",
+        proxy::config_template(config_options(config, inputs), lines, wanted_backends(config, lines, {}))}}};
+  return haproxy::Configuration::read(files, {.version = {}, .variables = haproxy_environment()});
+}
+
 }  // namespace
 
 PortFaults check_ports(const config::Config& config, const proxy::Lines& lines, pid_t master) {
-  const std::array<haproxy::ConfigFile, 1> files = {
-      {{"haproxy.cfg", proxy::config_template(config_options(config, {}), lines, {})}}};
-  const std::vector<proxy::Listener> listeners =
-      proxy::listeners_of(haproxy::Configuration::read(files, {.version = {}, .variables = haproxy_environment()}));
+  const std::vector<proxy::Listener> listeners = proxy::listeners_of(configuration_of(config, {}, lines));
   PortFaults out;
   for (auto one = listeners.begin(); one != listeners.end(); ++one) {
     std::string& fault = one->is_generated ? out.of_proxy : out.of_lines;
@@ -87,13 +95,28 @@ PortFaults check_ports(const config::Config& config, const proxy::Lines& lines, 
     const auto earlier =
         std::find_if(listeners.begin(), one, [one](const auto& other) { return exclude_each_other(*one, other); });
     const std::string obstacle =
-        earlier != one ? "is also bound in `" + earlier->section + "`" : std::string(obstacle_to(*one, master));
+        earlier != one ? "is also bound in `" + earlier->section + "`" : std::string(obstacle_to(config, *one, master));
     if (obstacle.empty()) continue;
+    if (!one->is_generated && earlier == one) out.listener = *one;
     const bool is_https = config.proxy.https && config.proxy.https->port == one->address.port;
     const std::string owner = !one->is_generated ? "`" + one->section + "`" : is_https ? "proxy.https" : "proxy.http";
     fault.append(to_text(one->address).view()).append(" of ").append(owner).append(" ").append(obstacle);
   }
   return out;
+}
+
+bool park_if_safe(const config::Config& config, const proxy::Inputs& inputs, const proxy::Listener& listener,
+                  proxy::Lines& lines) {
+  const std::uint16_t port = listener.address.port;
+  const auto has_port = [port](const config::EtcdEndpoint& endpoint) { return endpoint.port == port; };
+  proxy::Lines parked = lines;
+  if (std::any_of(config.etcd.endpoints.begin(), config.etcd.endpoints.end(), has_port) ||
+      proxy::may_connect_to(configuration_of(config, inputs, lines), port) ||
+      !proxy::park_listener(parked, listener, config.proxy.dir)) {
+    return false;
+  }
+  lines = std::move(parked);
+  return true;
 }
 
 }  // namespace shoal::app

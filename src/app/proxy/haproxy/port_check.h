@@ -4,9 +4,11 @@
 
 #include <sys/types.h>
 
+#include <optional>
 #include <string>
 
 #include "config/config.h"
+#include "proxy/listeners.h"
 #include "proxy/proxy_config.h"
 
 namespace shoal::app {
@@ -15,9 +17,14 @@ namespace shoal::app {
 struct PortFaults {
   std::string of_proxy;  // This concerns proxy.http and proxy.https.
   std::string of_lines;
+  std::optional<proxy::Listener> listener;  // This is the one that `of_lines` names, unless the lines bind it twice.
 };
 
 /// `master` is the master process of the proxy's running HAProxy, which hands its ports to its successor, or else 0.
 [[nodiscard]] PortFaults check_ports(const config::Config& config, const proxy::Lines& lines, pid_t master);
+/// Takes the listener's address out of service in `lines` (proxy::park_listener()). Returns false and changes nothing
+/// if a line or a setting could send requests to its port, because they would reach the program that has the port.
+[[nodiscard]] bool park_if_safe(const config::Config& config, const proxy::Inputs& inputs,
+                                const proxy::Listener& listener, proxy::Lines& lines);
 
 }  // namespace shoal::app

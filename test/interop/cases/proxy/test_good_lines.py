@@ -5,7 +5,7 @@ import signal
 import socket
 import subprocess
 
-from rig import check, free_port, hold_true, http_get, own_network, own_tmpfs, released, test, wait_until
+from rig import accepts_tcp, check, free_port, hold_true, http_get, own_network, own_tmpfs, released, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import said
 from rig.proxy.client import RoutedLoad
@@ -60,6 +60,28 @@ def test_lines_with_a_taken_port_disturb_no_client_and_wait_for_the_port(scene):
     check("in use" not in "".join(said("config", "check", "-c", site.proxy.config)[1:]), "HAProxy's port is reported")
     site.reload()
     check(http_get(port, "/metrics")[0] == 200, "the exporter does not answer")
+
+
+@test(seconds=400)
+def test_a_taken_port_of_the_good_lines_is_out_of_service_unless_requests_could_go_there(scene):
+    port = free_port()
+    site = Site(scene, {"sections": exporter(f"127.0.0.1:{port}")})
+    for is_boot in True, False:
+        if is_boot:
+            site.proxy.kill()
+        else:
+            site.proxy.signal(signal.SIGSTOP)
+            site.crash()
+        with socket.create_server(("127.0.0.1", port)):
+            site.proxy.start() if is_boot else site.proxy.signal(signal.SIGCONT)
+            check(site.lines_in_force() == "good", "the lines are lost")
+            doctor.wait_for(site.proxy, f"out of service.*{port} of `frontend metrics` is in use")
+            serving_task(scene, site.proxy, f"new{is_boot:d}", f"new{is_boot:d}.test")
+        wait_until(lambda: accepts_tcp(f"127.0.0.1:{port}"), 90, "HAProxy to take the port", every=0.2)
+        check(http_get(port, "/metrics")[0] == 200, "the exporter does not answer")
+        site.wait_no_finding("out of service")
+    site.write_lines({"sections": exporter(f"127.0.0.1:{port}") + f"\nbackend inner\nserver own 127.0.0.1:{port}"})
+    site.reload()
     site.proxy.kill()
     with socket.create_server(("127.0.0.1", port)):
         site.check_no_start(69, f"{port} of `frontend metrics` is in use")
