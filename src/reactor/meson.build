@@ -11,7 +11,8 @@ reactor_sources = files(
   'process/adopted_process.cc', 'process/background_job.cc', 'process/crash_report.cc', 'process/helper_process.cc',
   'process/left_behind.cc', 'process/notify_sender.cc', 'process/notify_socket.cc', 'process/pipe_reader.cc', 'process/process.cc',
   'process/process_info.cc', 'process/reaper.cc', 'process/run_state.cc', 'process/terminal.cc',
-  'process/detached_process.cc', 'process/posted_text.cc', 'process/subprocess.cc', 'process/worker_sockets.cc',
+  'process/detached_process.cc', 'process/posted_text.cc', 'process/shared_note.cc',
+  'process/subprocess.cc', 'process/worker_sockets.cc',
 )
 reactor_sources += files('net/blocking_stream.cc')
 # Outside the unity build: it needs the kernel's <linux/tcp.h>, which clashes with the C library's header.

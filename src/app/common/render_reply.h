@@ -12,4 +12,7 @@ inline constexpr int kReplyNoReload = 51;
 // The parent sends this signal to the sidecar in place of SIGQUIT if it is stopping HAProxy too.
 inline constexpr int kQuitWithHaproxy = 52;
 
+// A proxy's parent keeps the alerts of HAProxy's last failed start in the reactor::SharedNote with this name.
+inline constexpr const char* kStartAlertsNote = "shoal-start-alerts";
+
 }  // namespace shoal::app

@@ -30,6 +30,7 @@
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 #include "reactor/process/reaper.h"
+#include "reactor/process/shared_note.h"
 #include "reactor/signals.h"
 #include "reactor/system.h"
 
@@ -50,10 +51,15 @@ keeper::Keeper::Options keeper_options(const config::Config& config) {
 }
 
 /// Operators of their own HAProxy get all its lines, and so does a proxy with log.level = "debug".
-reactor::FilteredStderr stderr_for_haproxy(const config::Config& config) {
-  if (!config.proxy.is_on || config.log.level == LogLevel::kDebug) return {};
+/// A proxy also collects HAProxy's alerts in `alerts`.
+reactor::FilteredStderr stderr_for_haproxy(const config::Config& config, reactor::SharedNote& alerts) {
+  if (!config.proxy.is_on) return {};
   keeper::RoutineLines lines(config.node.local);
-  return {[&lines](std::string_view line) { return lines.is_routine(line); }, relay_report(config.log)};
+  const auto drops = [&](std::string_view line) {
+    if (line.starts_with("[ALERT]")) alerts.append(std::string(line) + "\n");
+    return config.log.level != LogLevel::kDebug && lines.is_routine(line);
+  };
+  return {drops, relay_report(config.log)};
 }
 
 class SupervisedApp {
@@ -65,7 +71,7 @@ class SupervisedApp {
         settings_fd_(settings_fd),
         lock_(lock),
         cold_start_(cold_start),
-        haproxy_stderr_(stderr_for_haproxy(config)),
+        haproxy_stderr_(stderr_for_haproxy(config, alerts_)),
         process_log_(config.log),
         log_(process_log_.log()),
         loop_(kSmallLoop),
@@ -151,6 +157,8 @@ class SupervisedApp {
 
   void on_proxy_exit(int status) {
     haproxy_stderr_.flush();  // HAProxy's last words belong above the line that reports its end.
+    start_alerts_.clear();
+    if (keeper_.proxy() == keeper::Keeper::ProxyState::kStarting) start_alerts_.append(alerts_.text());
     if (status != 0 && is_first_start() && cold_start_.fall_back()) {
       log_.error("HAProxy does not start with proxy.lines; it is started with the last good ones",
                  {{"fix", "correct what HAProxy's lines above name, then send SIGHUP"}});
@@ -225,6 +233,7 @@ class SupervisedApp {
     if (config_.is_host_ipv6_only && !reactor::environment_variable("BIND_IPV6")) {
       environment.emplace_back("BIND_IPV6=1");
     }
+    alerts_.clear();
     const auto started = proxy_.start(command, std::move(environment), haproxy_stderr_.fd());
     if (!started.ok()) {
       const int code = reactor::exec_exit_code(started.error());
@@ -356,6 +365,8 @@ class SupervisedApp {
   const int settings_fd_;
   reactor::AppendFile* const lock_;
   const ColdStartHooks& cold_start_;
+  reactor::SharedNote alerts_{"shoal-alerts"};  // The relay collects the alerts since HAProxy's latest start here.
+  reactor::SharedNote start_alerts_{kStartAlertsNote};
   const reactor::FilteredStderr haproxy_stderr_;
   ProcessLog process_log_;
   Log& log_;

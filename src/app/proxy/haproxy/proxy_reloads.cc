@@ -12,10 +12,12 @@
 #include "app/proxy/haproxy/port_check.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/hash.h"
+#include "haproxy/config/config_template.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/process/process_info.h"
+#include "reactor/process/shared_note.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -200,12 +202,15 @@ void ProxyReloads::on_lines_chosen(bool needs_reload) {
 void ProxyReloads::repair_if_gone() {
   if (!haproxy_.is_gone()) {
     repair_at_ = kNever;
+    start_alerts_.clear();
     return repair_timer_.at(look_for_lost_at_);
   }
   repair_at_ = earlier(repair_at_, loop_.now() + kFirstRepairWait);
   if (loop_.now() >= repair_at_) {
     repair_at_ = loop_.now() + kRepairInterval;
     read_ = read_proxy_inputs(config_.proxy);
+    start_alerts_ =
+        haproxy::summarize_alerts(reactor::SharedNote::of_parent(kStartAlertsNote), files_.config, files_.config, {});
     trial_.review();
     must_write_ = must_restore_ = true;
   }
@@ -364,6 +369,11 @@ std::string_view ProxyReloads::file_fault() const {
 
 void ProxyReloads::add_blockers(admin::Blockers& out) const {
   constexpr std::string_view kNoNewService = "no new service gets a backend";
+  if (!start_alerts_.empty() && haproxy_.is_gone()) {
+    add_blocker(out, admin::kCauseHaproxy, files_.config, "HAProxy cannot start: " + start_alerts_,
+                "no request is served", "provide what HAProxy lacks, or correct proxy.lines and send SIGHUP", true)
+        .logged = admin::Blocker::Logged::kNothing;
+  }
   trial_.add_blockers(out);
   if (!port_fault_.empty()) {
     add_blocker(out, admin::kCauseReload, files_.config, "HAProxy is not reloaded: " + port_fault_,

@@ -136,6 +136,7 @@ class ProxyReloads {
   Instant lists_due_at_ = kNever;
   Instant repair_at_ = kNever;
   std::string port_fault_;
+  std::string start_alerts_;   // This is what HAProxy has said at its last failed start.
   bool must_restore_ = false;  // If true, the files that the template names are written even if it is unchanged.
   bool is_signal_owed_ = false;
   bool must_write_ = false;

@@ -208,3 +208,17 @@ def test_lines_that_an_older_release_has_saved_untried_disturb_no_client_after_a
         site.proxy.stop()
         site.proxy.start()
         check(site.lines_in_force() == "good", "the corrected lines are not in force")
+
+
+@test(seconds=240)
+def test_haproxys_own_alert_is_shown_while_it_cannot_start(scene):
+    folder = pathlib.Path(scene.path("sockets"))
+    folder.mkdir()
+    site = Site(scene, {"global": f"stats socket {folder}/own.sock"})
+    folder.rename(scene.path("moved"))
+    site.crash()
+    doctor.wait_for(site.proxy, "HAProxy cannot start.*own.sock")
+    check("own.sock" in "".join(said("status", "-c", site.proxy.config)[1:]), "the status lacks the alert")
+    folder.mkdir()
+    check(site.lines_in_force() == "good", "the lines are lost")
+    site.wait_no_finding("cannot start")
