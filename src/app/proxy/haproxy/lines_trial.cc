@@ -231,7 +231,7 @@ void LinesTrial::add_blockers(admin::Blockers& out) const {
   }
   if (!save_fault_.empty()) {
     add_blocker(out, admin::kCauseConfigFile, files_.good_lines, save_fault_,
-                "a failed start would fall back to older proxy.lines",
+                "a failed start would have no proxy.lines to fall back to",
                 "make room in proxy.dir, and let this user write there", false)
         .logged = admin::Blocker::Logged::kNothing;
   }

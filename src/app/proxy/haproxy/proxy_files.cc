@@ -175,6 +175,11 @@ Result<void> save_lines(const proxy::Files& files, const std::optional<proxy::Li
                         const std::optional<FailedLines>& failed) {
   if (!failed) reactor::remove_file(files.failed_lines);
   Result<void> saved = good ? update_file(files.good_lines, proxy::to_json(*good), kPrivateFile) : Result<void>();
+  if (!saved.ok() && last_good_lines(files).value_or(*good) != *good) {
+    // The older lines may lack a `deny` that has served, so no start may fall back to them. Their room may be enough.
+    reactor::remove_file(files.good_lines);
+    saved = update_file(files.good_lines, proxy::to_json(*good), kPrivateFile);
+  }
   if (saved.ok() && failed)
     saved = update_file(files.failed_lines, failed->mark + "\n" + failed->reason + "\n", kPrivateFile);
   return saved;

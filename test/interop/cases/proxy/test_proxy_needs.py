@@ -279,3 +279,22 @@ def test_a_proxy_serves_without_its_metrics_port_and_takes_it_when_it_is_free(sc
         doctor.wait_for(site.proxy, "http.bind.*cannot bind a TCP socket")
     site.wait_no_finding("http.bind")
     check("shoal_routes" in site.proxy.metrics(), "there are no metrics")
+
+
+@test(seconds=240)
+def test_a_full_disk_never_brings_back_lines_that_are_older_than_those_that_have_served(scene):
+    site = Site(scene)
+    wait_until(lambda: (site.dir / "lines.json").exists(), 20, "the saved lines")
+    site.proxy.kill()
+    # Only the saved lines are on the full disk, so that everything else can be written.
+    disk = pathlib.Path(scene.path("disk"))
+    disk.mkdir()
+    own_tmpfs(str(disk), "-o", "size=4k")
+    shutil.move(site.dir / "lines.json", disk)
+    (site.dir / "lines.json").symlink_to(disk / "lines.json")
+    site.write_lines({})
+    site.proxy.start()
+    check(site.lines_in_force() == "new", "the new lines do not serve")
+    site.write_lines({"backend": "http-request typo"})
+    site.boot()
+    check(site.lines_in_force() == "new", "the older lines are back")
