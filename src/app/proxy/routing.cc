@@ -284,11 +284,12 @@ void Routing::add_blockers(admin::Blockers& out) const {
 }
 
 void Routing::prepare_findings(const std::function<void()>& done) {
-  const auto after_both = [done, pending = std::make_shared<int>(2)] {
+  const auto after_all = [done, pending = std::make_shared<int>(3)] {
     if (--*pending == 0) done();
   };
-  auth_ == nullptr ? after_both() : auth_->check_now(after_both);
-  https_ == nullptr ? after_both() : https_->check_now(after_both);
+  reloads_ == nullptr ? after_all() : reloads_->check_now(after_all);
+  auth_ == nullptr ? after_all() : auth_->check_now(after_all);
+  https_ == nullptr ? after_all() : https_->check_now(after_all);
 }
 
 void Routing::find_trouble(std::vector<admin::Finding>& out) const {

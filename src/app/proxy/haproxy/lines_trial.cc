@@ -112,7 +112,7 @@ void LinesTrial::on_loaded(const std::string& mark) {
   choice_ = {};
   search_retry_.reset();
   is_outdated_ = is_searching_;
-  must_search_ = is_asked_;
+  must_search_ = is_asked_ || is_review_due_;
   // The last good lines may be on their way to HAProxy by now.
   on_chosen_(std::exchange(is_chosen_, true));
 }
@@ -153,6 +153,7 @@ bool LinesTrial::choose(const proxy::Backends& routed, const proxy::Inputs& inpu
 void LinesTrial::on_searched(const LinesChoice& choice) {
   is_searching_ = false;
   if (is_outdated_) return;
+  is_review_due_ = false;
   log_changes(choice);
   const bool is_asked = std::exchange(is_asked_, false);
   const bool was_chosen = std::exchange(is_chosen_, true);

@@ -36,7 +36,7 @@ class LinesTrial {
 
   void on_hangup();
   /// Requests a search, because the surroundings of the lines may have changed.
-  void review() { must_search_ = true; }
+  void review() { must_search_ = is_review_due_ = true; }
   /// Writes the saved lines again, because their file is gone.
   void save_again() { must_save_ = true; }
   /// Call this after each iteration of the event loop.
@@ -94,6 +94,7 @@ class LinesTrial {
   bool is_good_ = false;    // This is true if `lines_` equals `good_`.
   bool is_chosen_ = false;  // Until this is true, it is not known which lines the running HAProxy has.
   bool must_search_ = false;
+  bool is_review_due_ = false;  // The search is needed even if HAProxy turns out to have the wanted lines.
   bool is_searching_ = false;
   bool is_asked_ = false;     // A SIGHUP has asked for the next search.
   bool is_outdated_ = false;  // The running search has been overtaken, and its result is dropped.

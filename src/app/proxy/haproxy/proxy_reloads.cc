@@ -45,6 +45,10 @@ constexpr Duration kFirstRepairWait = 500ms;
 constexpr Duration kRepairInterval = 5s;
 // A write waits this long for lost lists, which other jobs write within milliseconds unless the disk fails.
 constexpr Duration kLostListsWait = 2s;
+// A check of the lines for `shoal doctor` runs `haproxy -c`, so its result is used again for a while. The wait for it
+// is short, because other members wait for the findings. A slower check shows in the next report.
+constexpr Duration kReviewFreshFor = 10s;
+constexpr Duration kReviewWaitMax = 1s;
 
 /// Removes the crt-list of a former default certificate, unless HAProxy would still need it to load haproxy.cfg.
 void remove_unused_default_list(const proxy::Files& files) {
@@ -113,7 +117,25 @@ void ProxyReloads::on_hangup() {
   reload_.reloader().reset_backoff(loop_.now());
 }
 
+void ProxyReloads::check_now(std::function<void()> done) {
+  if (!lines().empty() && loop_.now() >= next_review_at_) {
+    next_review_at_ = loop_.now() + kReviewFreshFor;
+    review_due_at_ = loop_.now() + kReviewWaitMax;
+    trial_.review();
+  }
+  if (!trial_.is_busy() || loop_.now() >= review_due_at_) return done();
+  review_waiters_.push_back(std::move(done));
+  review_timer_.at(review_due_at_);
+  timer_.at(loop_.now());
+}
+
+void ProxyReloads::end_review() {
+  review_timer_.stop();
+  for (const auto& done : std::exchange(review_waiters_, {})) done();
+}
+
 void ProxyReloads::close() {
+  review_timer_.stop();
   trial_.close();
   haproxy_.close();
   session_.close();
@@ -125,6 +147,7 @@ void ProxyReloads::poll() {
   const Instant now = loop_.now();
   reload_.poll();
   follow_trial();
+  if (!review_waiters_.empty() && !trial_.is_busy()) review_timer_.at(now);
   // A reload that fails can take longer than the parent's patience, after which the parent would reload too.
   if (is_loading() && std::exchange(is_signal_owed_, false)) writer_.reply_to_parent(kReplyNoReload);
   if (is_loading() || routed_.empty()) return;
@@ -163,6 +186,8 @@ void ProxyReloads::reload_if_adopted() {
   const pid_t master = reactor::parent_of(static_cast<pid_t>(core_.session(0).info().pid));
   if (master <= 0 || reactor::parent_of(master) == ::getppid()) return;
   adopted_pid_ = core_.session(0).info().pid;
+  // HAProxy has loaded its lines some time ago, and what they need may be gone.
+  if (!lines().empty()) trial_.review();
   request_reload();
 }
 

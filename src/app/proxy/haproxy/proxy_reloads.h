@@ -50,6 +50,8 @@ class ProxyReloads {
   void request_reload() { is_forced_ = true; }
   /// Is like request_reload(), but does nothing if HAProxy is about to be told to reload anyway.
   void ensure_reload() { is_forced_ = is_forced_ || (stage_ != Stage::kMarking && reload_.reloader().is_idle()); }
+  /// Checks whether HAProxy could still load proxy.lines, and calls `done` within a second, possibly at once.
+  void check_now(std::function<void()> done);
   /// Call this after each iteration of the event loop.
   void poll();
   void close();
@@ -91,6 +93,7 @@ class ProxyReloads {
 
   void reload_if_adopted();
   void follow_trial();
+  void end_review();
   void on_lines_chosen(bool needs_reload);
   void repair_if_gone();
   void restore_lost_files();
@@ -116,6 +119,7 @@ class ProxyReloads {
   HaproxyReload reload_;
   reactor::Timer timer_;  // The timer only wakes the event loop, so that poll() runs.
   reactor::Timer repair_timer_;
+  reactor::Timer review_timer_{loop_, [this] { end_review(); }};
 
   Stage stage_ = Stage::kIdle;
   ReadInputs read_;
@@ -134,6 +138,9 @@ class ProxyReloads {
   RetryState restore_retry_;
   Instant look_for_lost_at_{};
   Instant lists_due_at_ = kNever;
+  std::vector<std::function<void()>> review_waiters_;
+  Instant review_due_at_{};
+  Instant next_review_at_{};
   Instant repair_at_ = kNever;
   std::string port_fault_;
   std::string start_alerts_;   // This is what HAProxy has said at its last failed start.

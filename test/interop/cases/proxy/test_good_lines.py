@@ -222,3 +222,17 @@ def test_haproxys_own_alert_is_shown_while_it_cannot_start(scene):
     folder.mkdir()
     check(site.lines_in_force() == "good", "the lines are lost")
     site.wait_no_finding("cannot start")
+
+
+@test(seconds=240)
+def test_a_lost_file_of_the_lines_is_reported_before_a_reload_and_after_a_replacement(scene):
+    blocked = pathlib.Path(scene.path("blocked"))
+    blocked.write_text("/private\n", encoding="ascii")
+    site = Site(scene, {"frontend": f"{GOOD}\nhttp-request deny if {{ path -f {blocked} }}"})
+    site.reload()
+    blocked.unlink()
+    doctor.wait_for(site.proxy, f"cannot load the last good proxy.lines.*{blocked}")
+    mark = site.proxy.log.mark()
+    start_beside(site.proxy, "--replace").wait(20)
+    site.proxy.log.wait_for(f"cannot load the last good proxy.lines.*{blocked}", 60, mark)
+    site.client.expect({APP: "web", f"{APP}/private": 403})
