@@ -423,7 +423,7 @@ class ConfigText : private ConfigLines {
       line({"use_backend %[var(txn.shoal_route),field(1,/)] if ", kIsRouted, " !{ var(txn.shoal_options) -m found }"});
     }
     rules_.write_switches();
-    if (options_.has_lua) write_detour_switches(*this);
+    if (options_.has_lua) write_detour_switches(budget_.bytes > 0, *this);
     line({"use_backend shoal_unrouted unless ", kIsRouted});
     line({"use_backend %[var(txn.shoal_route),field(1,/)]"});
     line({"default_backend shoal_successor"});

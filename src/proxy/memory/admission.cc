@@ -9,13 +9,53 @@
 namespace shoal::proxy {
 namespace {
 
-// A backend may always have this many requests. Up to that number, the rules cost a request only two comparisons.
+// A backend may always have this many requests. Up to that number, each rule ends at its first comparison.
 constexpr std::uint64_t kFreeRequests = 16;
 // An idle websocket over TLS was measured at a tenth to a fourteenth of a stalled download, and a plain one at a
 // fortieth.
 constexpr std::uint64_t kStreamsPerRequest = 16;
 // A request's cost shows only after the worker has answered, and the kernel's socket buffers have filled.
 constexpr Duration kSettleTime = 3s;
+constexpr std::string_view kLarge = "/large";
+// A response that fits into one buffer costs no more than the request did while it waited.
+constexpr std::string_view kIsLarge =
+    "!{ res.hdr(content-length),add(0) le 65536 } !{ status 101 204 304 } "
+    "!{ res.hdr(content-type) -m beg text/event-stream }";
+// These two conditions are always true. They record the time and the backend of a refusal.
+constexpr std::string_view kNoteRefusal =
+    "{ be_name,set-var(txn.shoal_full) -m found } "
+    "{ date,concat(/,txn.shoal_full),set-var(proc.shoal_refusal) -m found }";
+
+std::string is_busy() { return "{ be_conn gt " + std::to_string(kFreeRequests) + " }"; }
+
+/// Writes the rule that refuses the requests with `methods` if the load exceeds the base by `rooms` times the room.
+void write_request_limit(std::string_view methods, int rooms, ConfigLines& out) {
+  // The rule subtracts the load from the limit, because HAProxy 2.6 reports an overflow if it adds negative numbers.
+  std::string plus_room;
+  for (int i = 0; i < rooms; ++i) plus_room += ",add(proc.shoal_room)";
+  // The sidecar cannot update an old process, which gets only a last request on each connection anyway.
+  out.line({"http-request return status 503 default-errorfiles if ", is_busy(), " { be_conn,neg", plus_room, " lt 0 } ",
+            methods, "!{ stopping } { be_name,table_conn_cur(shoal_load),mul(", std::to_string(kStreamsPerRequest - 1),
+            "),div(", std::to_string(kStreamsPerRequest), ")", plus_room, ",set-var(txn.shoal_limit) -m found }",
+            " { be_name,table_gpt0(shoal_load),add(txn.shoal_limit),set-var(txn.shoal_limit) -m found }",
+            " { be_conn,sub(txn.shoal_limit) gt 0 } ", kNoteRefusal});
+}
+
+void write_response_limit(std::string_view counter, ConfigLines& out) {
+  const std::string large = "be_name,concat(" + std::string(kLarge) + ")";
+  const std::string track = "http-response track-" + std::string(counter) + " ";
+  out.line({track, "be_name table shoal_load if ", is_busy(), " { status 101 }"});
+  // An older HAProxy keeps its copy of the request, which fills a whole buffer, until the event stream ends.
+  out.lines({".if version_atleast(3.4)",
+             track + "be_name table shoal_load if " + is_busy() + " { res.hdr(content-type) -m beg text/event-stream }",
+             ".endif"});
+  out.line({track, large, " table shoal_load if ", is_busy(), " ", kIsLarge});
+  // Only a GET is refused here, because a client could take a 503 to mean that its request has had no effect.
+  out.line({"http-response return status 503 default-errorfiles if ", is_busy(),
+            " { be_conn,sub(proc.shoal_room) gt 0 } { method GET } ", kIsLarge, " { ", large,
+            ",table_gpt0(shoal_load),add(proc.shoal_room),set-var(txn.shoal_limit) -m found } { ", large,
+            ",table_conn_cur(shoal_load),sub(txn.shoal_limit) gt 0 } ", kNoteRefusal});
+}
 
 std::uint64_t table_field(std::string_view row, std::string_view key) {
   const std::size_t at = row.find(key);
@@ -35,7 +75,8 @@ std::uint64_t weight_of_streams(const BackendLoad& load) {
 
 void write_memory_limits(const MemoryBudget& budget, ConfigLines& out) {
   out.line({"# These follow from proxy.memory_limit, which is ", mebibytes_text(budget.bytes), "."});
-  out.line({"tune.buffers.limit ", std::to_string(budget.buffers_max())});
+  out.lines({".if version_atleast(3.0)", "tune.buffers.limit " + std::to_string(budget.buffers_max()), ".else",
+             "tune.buffers.limit " + std::to_string(budget.buffers_max_before_version_3()), ".endif"});
   out.line({"set-var proc.shoal_room int(", std::to_string(budget.first_room()), ")"});
   out.lines({".if version_atleast(3.1)", "tune.h2.fe.max-concurrent-streams " + std::to_string(budget.h2_streams_max()),
              ".endif"});
@@ -43,23 +84,15 @@ void write_memory_limits(const MemoryBudget& budget, ConfigLines& out) {
 }
 
 void write_admission_rules(std::string_view counter, ConfigLines& out) {
-  const std::string is_busy = "{ be_conn gt " + std::to_string(kFreeRequests) + " }";
   out.line({"# A backend gets no more requests than fit into memory. shoal updates gpt0 and proc.shoal_room."});
-  if (!counter.empty()) {
-    out.line({"http-request track-", counter, " be_name table shoal_load if ", is_busy,
-              " { req.hdr(upgrade) -m found } || ", is_busy, " { req.hdr(accept) -m beg text/event-stream }"});
-  }
-  // The sidecar cannot update an old process, which gets only a last request on each connection anyway.
-  out.line({"http-request return status 503 default-errorfiles if ", is_busy,
-            " { be_conn,sub(proc.shoal_room) gt 0 } !{ stopping } { be_name,table_conn_cur(shoal_load),mul(",
-            std::to_string(kStreamsPerRequest - 1), "),div(", std::to_string(kStreamsPerRequest),
-            "),add(proc.shoal_room),set-var(txn.shoal_limit) -m found }",
-            " { be_name,table_gpt0(shoal_load),add(txn.shoal_limit),set-var(txn.shoal_limit) -m found }",
-            " { be_conn,sub(txn.shoal_limit) gt 0 }"});
+  if (counter.empty()) return write_request_limit("", 1, out);
+  write_request_limit("!METH_GET ", 1, out);
+  write_request_limit("METH_GET ", 2, out);
+  write_response_limit(counter, out);
 }
 
 void write_admission_table(ConfigLines& out) {
-  out.section({"# For each backend, this table has its websockets and event streams, and its usual load.\n",
+  out.section({"# For each backend, this table has its streams, its large responses and its usual load.\n",
                "backend shoal_load"});
   out.line({"stick-table type string len 128 size 65536 store conn_cur,gpt0"});
 }
@@ -79,32 +112,39 @@ BackendLoads parse_backend_loads(std::string_view backends, std::string_view bas
     take_until(row, '=');
     const std::string name(take_word(row));
     const std::uint64_t base = table_field(row, " gpt0=");
-    if (base == 0 && !out.contains(name)) continue;
-    out[name].base = base;
-    out[name].streams = table_field(row, " conn_cur=");
+    const std::uint64_t tracked = table_field(row, " conn_cur=");
+    if (name.ends_with(kLarge)) {
+      if (base > 0 || tracked > kFreeRequests) out[name] = {.requests = tracked, .base = base};
+    } else if (base > 0 || out.contains(name)) {
+      out[name].base = base;
+      out[name].streams = tracked;
+    }
   }
   return out;
 }
 
-Admission::Step Admission::step(Instant now, const MemoryBudget& budget, std::uint64_t used_bytes,
-                                const BackendLoads& loads) {
+std::string_view refusing_backend(std::string_view refusal) {
+  take_until(refusal, '/');  // For example: proc.shoal_refusal: type=str value=<1799139600/web>
+  return take_until(refusal, '>');
+}
+
+std::vector<std::string> Admission::step(Instant now, const MemoryBudget& budget, std::uint64_t used_bytes,
+                                         const BackendLoads& loads) {
   readings_.push_back({now, loads});
   while (readings_.size() > 1 && now - readings_[1].at >= kSettleTime) readings_.pop_front();
-  Step out;
+  std::vector<std::string> commands;
   // HAProxy 3.4 leaks 32 bytes for each `set var`, so small changes are not sent.
   if (const std::uint64_t room = budget.room(used_bytes); room > room_ + room_ / 16 || room < room_ - room_ / 16) {
     room_ = room;
-    out.commands = {"experimental-mode on", "set var proc.shoal_room int(" + std::to_string(room) + ")"};
+    commands = {"experimental-mode on", "set var proc.shoal_room int(" + std::to_string(room) + ")"};
   }
   for (const auto& [name, load] : loads) {
     const std::uint64_t base =
         used_bytes >= budget.short_bytes() ? load.base : settled_requests(now, name) + weight_of_streams(load);
-    if (base != load.base) {
-      out.commands.push_back("set table shoal_load key " + name + " data.gpt0 " + std::to_string(base));
-    }
-    if (ordinary_requests(load) + weight_of_streams(load) >= base + room_) out.full.push_back(name);
+    if (base != load.base)
+      commands.push_back("set table shoal_load key " + name + " data.gpt0 " + std::to_string(base));
   }
-  return out;
+  return commands;
 }
 
 /// Returns the lowest number of ordinary requests that the backend has had during the last kSettleTime.

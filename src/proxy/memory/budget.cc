@@ -9,8 +9,9 @@
 namespace shoal::proxy {
 namespace {
 
-// At rest, shoal's two processes and the two of HAProxy 3.4 have about this much resident memory. HAProxy 2.6 has less.
+// At rest, shoal's two processes and the two of HAProxy 3.4 have about this much resident memory.
 constexpr std::uint64_t kRestingBytes = 96 * kMebibyte;
+constexpr std::uint64_t kRestingBytesBeforeVersion3 = 64 * kMebibyte;
 // A reload runs `haproxy -c` and starts a new process, each of which has up to half of this.
 constexpr std::uint64_t kReloadBytes = 72 * kMebibyte;
 // A stalled download was measured at four buffers, and a TLS connection at up to 30 kB.
@@ -47,6 +48,9 @@ std::uint64_t cgroup_limit(const FileReader& read, std::string_view path, bool i
   }
 }
 
+/// Leaves a tenth for the connections that own the buffers.
+std::uint64_t buffers_in(std::uint64_t bytes, std::uint64_t buffer_bytes) { return bytes / 10 * 9 / buffer_bytes; }
+
 }  // namespace
 
 std::uint64_t MemoryBudget::critical_bytes() const { return std::min(bytes / 100 * 85, bytes - kReloadBytes); }
@@ -61,9 +65,10 @@ std::uint64_t MemoryBudget::room(std::uint64_t used_bytes) const {
 
 std::uint64_t MemoryBudget::first_room() const { return room(kRestingBytes / 2); }
 
-std::uint64_t MemoryBudget::buffers_max() const {
-  // A tenth is left for the connections that own the buffers.
-  return (bytes - kRestingBytes) / 10 * 9 / buffer_bytes;
+std::uint64_t MemoryBudget::buffers_max() const { return buffers_in(bytes - kRestingBytes, buffer_bytes); }
+
+std::uint64_t MemoryBudget::buffers_max_before_version_3() const {
+  return buffers_in(bytes - kRestingBytesBeforeVersion3, buffer_bytes);
 }
 
 std::uint64_t MemoryBudget::h2_streams_max() const {

@@ -6,7 +6,8 @@
 //
 //   below 75% of the budget   Each backend may add as many requests as fit up to that mark (admission.h).
 //   from 75%, "short"         Each backend may have only a few more requests than it had before.
-//   from 85%, "critical"      Old processes are ended (relief.h). Then new connections wait, and stalled transfers end.
+//   from 85%, "critical"      Old processes are ended (relief.h). If there are none, stalled transfers are ended.
+//   from 92%, "spent"         New connections wait.
 //   near 100%                 HAProxy gets no more buffers, so all requests wait. This needs no sidecar.
 #pragma once
 
@@ -24,16 +25,19 @@ struct MemoryBudget {
   std::uint64_t buffer_bytes = 0;  // This is HAProxy's tune.bufsize.
 
   [[nodiscard]] std::uint64_t short_bytes() const { return critical_bytes() - bytes / 10; }
-  /// In a small budget, both marks are lower than their percentages, so that a reload still fits.
+  /// In a small budget, the marks are lower than their percentages, so that a reload still fits.
   [[nodiscard]] std::uint64_t critical_bytes() const;
+  [[nodiscard]] std::uint64_t spent_bytes() const { return (critical_bytes() + bytes) / 2; }
   /// Returns what a stalled download over TLS costs.
   [[nodiscard]] std::uint64_t request_bytes() const;
   /// Returns how many requests a backend may add while the proxy uses `used_bytes`. The result is never zero.
   [[nodiscard]] std::uint64_t room(std::uint64_t used_bytes) const;
   /// Returns the room of a HAProxy process that has not yet heard from the sidecar.
   [[nodiscard]] std::uint64_t first_room() const;
-  /// Returns the value for tune.buffers.limit.
+  /// These return the value for tune.buffers.limit. An older HAProxy is smaller, so it can have more buffers. With
+  /// fewer, it would run out of them before memory is critical, and nothing could be ended in time.
   [[nodiscard]] std::uint64_t buffers_max() const;
+  [[nodiscard]] std::uint64_t buffers_max_before_version_3() const;
   /// Returns the number of streams per HTTP/2 connection for HAProxy 3.1 and newer, where a single upload may fill one
   /// buffer for each stream that its connection could have.
   [[nodiscard]] std::uint64_t h2_streams_max() const;

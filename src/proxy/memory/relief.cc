@@ -36,7 +36,7 @@ std::size_t old_processes_to_end(const MemoryBudget& budget, std::uint64_t used_
     const std::uint64_t others = std::accumulate(rest.begin(), rest.end(), std::uint64_t{0}) - largest;
     const bool must_end = rest.front() > budget.bytes / 2
                               ? used_bytes >= (is_refusing ? budget.short_bytes() : budget.bytes / 100 * 95)
-                              : used_bytes >= budget.critical_bytes() || others > budget.bytes / 2;
+                              : used_bytes >= budget.critical_bytes() || others > budget.bytes / (is_refusing ? 4 : 2);
     if (!must_end) return ended;
     used_bytes -= old_bytes[ended];
   }

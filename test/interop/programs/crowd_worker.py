@@ -1,12 +1,15 @@
 """An HTTP/1 worker that holds thousands of requests in one thread. It listens on $PORT, and the path decides:
 
     /download   It sends an endless response, as fast as the connection takes it.
-    /late       It waits. SIGUSR1 turns 20 such requests into downloads, and SIGUSR2 turns them all.
+    /slow       It waits. SIGUSR2 turns all such requests into downloads.
+    /late       It sends the head of a download, and waits. SIGUSR1 continues 20 such requests, and SIGUSR2 them all.
     /poll       It never answers.
     /upload     It never reads the request's body.
     /socket     It accepts the upgrade to a websocket, and then returns each byte that it receives.
+    /events     It sends the head of an event stream, and waits.
 
 Any other request gets 200 at once."""
+import contextlib
 import os
 import resource
 import select
@@ -14,10 +17,12 @@ import signal
 import socket
 
 PART = bytes(65536)
-ANSWERS = {b"/download": b"HTTP/1.1 200 OK\r\nContent-Length: 1000000000000\r\n\r\n",
+DOWNLOAD = b"HTTP/1.1 200 OK\r\nContent-Length: 1000000000000\r\n\r\n"
+ANSWERS = {b"/download": DOWNLOAD, b"/late": DOWNLOAD,
            b"/socket": b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                        b"Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n",
-           b"/late": b"", b"/poll": b"", b"/upload": b""}
+           b"/events": b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n",
+           b"/slow": b"", b"/poll": b"", b"/upload": b""}
 EVENTS = {b"/download": select.EPOLLOUT, b"/upload": 0}
 PLAIN_ANSWER = b"HTTP/1.1 200 OK\r\nX-Worker: crowd\r\nContent-Length: 0\r\n\r\n"
 
@@ -66,8 +71,10 @@ class Server:
                     self.sockets.pop(fd).close()
             if self.due:
                 due, self.due = self.due, 0
-                for fd in [fd for fd, path in self.paths.items() if path == b"/late"][:due]:
-                    self.begin(fd, b"/download")
+                for fd in [fd for fd, path in self.paths.items() if path in (b"/slow", b"/late")][:due]:
+                    # A second head is part of the body.
+                    with contextlib.suppress(ConnectionError):
+                        self.begin(fd, b"/download")
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@ std::size_t ended(std::uint64_t used, std::vector<std::uint64_t> old, bool is_re
   return old_processes_to_end(kBudget, used * kMebibyte, old, is_refusing);
 }
 
-Admission::Step step_at(Admission& admission, Duration time, std::uint64_t used, const BackendLoads& loads) {
+Texts step_at(Admission& admission, Duration time, std::uint64_t used, const BackendLoads& loads) {
   return admission.step(Instant{} + time, kBudget, used * kMebibyte, loads);
 }
 
@@ -73,8 +73,10 @@ TEST_CASE("the loads come from the backends' rows and from the stick table") {
       "# "
       "pxname,svname,qcur,qmax,scur\nweb,BACKEND,0,0,900,901\napi,BACKEND,0,0,2,3\nshoal_compressed,BACKEND,0,0,70,\n",
       "# table: shoal_load, type: string, size:65536, used:3\n0x1: key=web use=3 exp=0 gpt0=40 conn_cur=800\n"
-      "0x2: key=quiet use=0 exp=0 shard=0 gpt0=7 conn_cur=0\n0x3: key=api use=0 exp=0 gpt0=0 conn_cur=0\n");
-  REQUIRE(loads.size() == 2);
+      "0x2: key=quiet use=0 exp=0 shard=0 gpt0=7 conn_cur=0\n0x3: key=api use=0 exp=0 gpt0=0 conn_cur=0\n"
+      "0x4: key=web/large use=70 exp=0 gpt0=0 conn_cur=70\n0x5: key=api/large use=1 exp=0 gpt0=0 conn_cur=1\n");
+  REQUIRE(loads.size() == 3);
+  CHECK(loads.at("web/large").requests == 70);
   CHECK(loads.at("web").requests == 900);
   CHECK(loads.at("web").streams == 800);
   CHECK(loads.at("web").base == 40);
@@ -83,15 +85,18 @@ TEST_CASE("the loads come from the backends' rows and from the stick table") {
 
 TEST_CASE("a base rises once requests have lasted, at once for websockets, and not while memory is short") {
   Admission admission;
-  CHECK(step_at(admission, 0s, 100, {{"web", {500, 0, 0}}}).commands.back().starts_with("set var proc.shoal_room"));
-  CHECK(step_at(admission, 2s, 101, {{"web", {900, 0, 0}}}).commands.empty());
-  CHECK(step_at(admission, 3s, 101, {{"web", {900, 0, 0}}}).commands ==
-        Texts{"set table shoal_load key web data.gpt0 500"});
-  CHECK(step_at(admission, 4s, 101, {{"web", {2500, 1600, 500}}}).commands ==
+  CHECK(step_at(admission, 0s, 100, {{"web", {500, 0, 0}}}).back().starts_with("set var proc.shoal_room"));
+  CHECK(step_at(admission, 2s, 101, {{"web", {900, 0, 0}}}).empty());
+  CHECK(step_at(admission, 3s, 101, {{"web", {900, 0, 0}}}) == Texts{"set table shoal_load key web data.gpt0 500"});
+  CHECK(step_at(admission, 4s, 101, {{"web", {2500, 1600, 500}}}) ==
         Texts{"set table shoal_load key web data.gpt0 600"});
-  const Admission::Step last = step_at(admission, 9s, 400, {{"web", {900, 0, 600}}, {"api", {60, 0, 0}}});
-  CHECK(last.commands == Texts{"experimental-mode on", "set var proc.shoal_room int(87)"});
-  CHECK(last.full == Texts{"web"});
+  CHECK(step_at(admission, 9s, 400, {{"web", {900, 0, 600}}, {"api", {60, 0, 0}}}) ==
+        Texts{"experimental-mode on", "set var proc.shoal_room int(87)"});
+}
+
+TEST_CASE("a refusal names its backend") {
+  CHECK(refusing_backend("proc.shoal_refusal: type=str value=<1799139600/web>\n") == "web");
+  CHECK(refusing_backend("Variable not found.\n").empty());
 }
 
 TEST_CASE("old processes end only as far as memory requires") {
@@ -104,6 +109,8 @@ TEST_CASE("old processes end only as far as memory requires") {
   CHECK(ended(420, {20, 20}) == 0);
   CHECK(ended(460, {20, 20, 20}) == 2);
   CHECK(ended(380, std::vector<std::uint64_t>(16, 20)) == 3);
+  CHECK(ended(300, std::vector<std::uint64_t>(12, 20)) == 0);
+  CHECK(ended(300, std::vector<std::uint64_t>(12, 20), true) == 5);
 }
 
 TEST_CASE("only transfers that wait are ended, and only those of the backend that has most") {

@@ -9,6 +9,7 @@
 #include "haproxy/words.h"
 #include "proxy/memory/relief.h"
 #include "reactor/process/process.h"
+#include "route/route_map.h"
 
 namespace shoal::app {
 namespace {
@@ -23,11 +24,13 @@ constexpr Duration kIdleProcessorTime = 20ms;
 constexpr Duration kTrimInterval = 2s;
 // The process that was replaced last gets this long for its ordinary requests, unless the whole budget is spent.
 constexpr Duration kLastRequestsTime = 5s;
-// If shoal's and HAProxy's own memory is already critical, clients must still get some connections.
+// If shoal's and HAProxy's own memory has already spent the budget, clients must still get some connections.
 constexpr std::uint64_t kConnectionsMin = 256;
 // A HAProxy without a free buffer answers nobody, and cannot be told to end requests. Slow clients return buffers
 // within this time, whereas stalled ones may keep them for an hour.
 constexpr Duration kStarvedMax = 15s;
+// HAProxy records a refusal with a resolution of one second.
+constexpr Duration kRefusalLasts = 2s;
 constexpr Duration kTroubleLasts = 1min;
 constexpr std::string_view kMoreMemory = "raise proxy.memory_limit, or give the machine or container more memory";
 constexpr std::string_view kFasterRequests = "find out why its requests stay open, or raise proxy.memory_limit";
@@ -59,7 +62,7 @@ void MemoryGuard::poll() {
   processes_.find(pid);
   session_.close();
   steered_ = {};
-  steered_.since = loop_.now();
+  steered_.since = steered_.holds_since = loop_.now();
   timer_.at(loop_.now());
 }
 
@@ -86,7 +89,7 @@ void MemoryGuard::begin_round() {
   if ((is_idle && !needs_care) || session_.is_busy()) return;
   steered_.asked_processor_time = processor_time;
   steered_.asked_used_bytes = used;
-  ask({"show info"}, &MemoryGuard::on_info);
+  ask({"show info", std::string(proxy::kShowRefusal)}, &MemoryGuard::on_info);
 }
 
 bool MemoryGuard::has_freed_much() const {
@@ -107,7 +110,8 @@ void MemoryGuard::trim_all() {
 void MemoryGuard::end_old_processes() {
   std::vector<std::uint64_t> old_bytes;
   for (const ProxyProcesses::Process& old : processes_.old()) old_bytes.push_back(old.footprint.resident_bytes);
-  std::size_t count = proxy::old_processes_to_end(budget_, used_bytes(), old_bytes, steered_.is_refusing);
+  const bool is_refusing = loop_.now() < steered_.refuses_until;
+  std::size_t count = proxy::old_processes_to_end(budget_, used_bytes(), old_bytes, is_refusing);
   // Until a reload is complete, the process that it replaces may still be the one that serves.
   const bool spares_newest =
       loop_.now() - steered_.since < kLastRequestsTime && (used_bytes() < budget_.bytes || reloads_.is_loading());
@@ -144,9 +148,14 @@ void MemoryGuard::on_silence(const Error& error) {
   if (!is_reachable || !is_full || core_.session(0).info().stopping) steered_.silent_since = loop_.now();
   if (loop_.now() - steered_.silent_since < kStarvedMax) return;
   steered_.silent_since = kNever;
+  restart_haproxy();
+}
+
+void MemoryGuard::restart_haproxy() {
+  const ProxyProcesses::Process& current = processes_.current();
   log_.error("HAProxy has run out of memory and answers nobody, so it is restarted",
              {{"pid", current.pid}, {"reason", usage_text()}, {"fix", kMoreMemory}});
-  note("", "the proxy has restarted HAProxy, which had no buffer left", "all connections were closed");
+  note("", "the proxy has restarted HAProxy, which had no memory left", "all connections were closed");
   static_cast<void>(reactor::signal_process(current.pid, SIGKILL));
 }
 
@@ -158,6 +167,7 @@ void MemoryGuard::on_info(const std::vector<std::string>& replies) {
   steered_.connections = info_number(info, "CurrConns");
   steered_.peak_pool_bytes = std::max(steered_.peak_pool_bytes, steered_.pool_bytes);
   steered_.peak_tasks = std::max(steered_.peak_tasks, steered_.tasks);
+  if (std::exchange(steered_.refusal, replies[1]) != replies[1]) on_refusal(proxy::refusing_backend(replies[1]));
   const bool is_first = !std::exchange(steered_.has_answered, true);
   // An earlier sidecar may have left its limits in this process.
   if (is_first) steered_.holds_connections = info_number(info, "Maxconn") < info_number(info, "Hard_maxconn");
@@ -168,52 +178,62 @@ void MemoryGuard::on_info(const std::vector<std::string>& replies) {
   ask(std::move(questions), &MemoryGuard::on_loads);
 }
 
+void MemoryGuard::on_refusal(std::string_view backend) {
+  if (backend.empty()) return;
+  steered_.refuses_until = loop_.now() + kRefusalLasts;
+  const std::string name(backend);
+  if (note(name, "the backend " + name + " has as many requests as fit into memory", "further ones get 503")) {
+    log_.warn("a backend has as many requests as fit into memory, so further ones get 503",
+              {{"backend", name}, {"reason", usage_text()}, {"fix", kFasterRequests}});
+  }
+}
+
 void MemoryGuard::on_loads(const std::vector<std::string>& replies) {
   send_limits(proxy::parse_backend_loads(replies[0], replies[1]), replies.size() > 2 ? replies[2] : "");
 }
 
 void MemoryGuard::send_limits(const proxy::BackendLoads& loads, std::string_view sessions) {
   steered_.has_loads = !loads.empty();
-  auto [commands, full] = steered_.admission.step(loop_.now(), budget_, used_bytes(), loads);
-  steered_.is_refusing = false;
-  for (const std::string& backend : full) {
-    // The user's own backends have no limit.
-    if (!reloads_.wants(backend) || proxy::own_sections(reloads_.lines(), "backend").contains(backend)) continue;
-    steered_.is_refusing = true;
-    if (!note(backend, "the backend " + backend + " has as many requests as fit into memory", "further ones get 503")) {
-      continue;
-    }
-    log_.warn("a backend has as many requests as fit into memory, so further ones get 503",
-              {{"backend", backend},
-               {"requests", loads.at(backend).requests},
-               {"reason", usage_text()},
-               {"fix", kFasterRequests}});
-  }
+  std::vector<std::string> commands = steered_.admission.step(loop_.now(), budget_, used_bytes(), loads);
   // While there are old processes, ending one of them is the remedy.
-  const bool must_hold = is_critical() && processes_.old().empty();
+  const bool must_hold = used_bytes() >= budget_.spent_bytes() && processes_.old().empty();
   if (std::exchange(steered_.holds_connections, must_hold) != must_hold) {
+    steered_.holds_since = loop_.now();
     // Zero restores the limit from the configuration.
     const std::uint64_t limit = must_hold ? std::max(steered_.connections, kConnectionsMin) : 0;
     commands.push_back("set maxconn global " + std::to_string(limit));
   }
-  if (must_hold && note("", "the proxy's memory is nearly spent", "new connections wait")) {
-    log_.warn("memory is nearly spent, so new connections wait", {{"reason", usage_text()}, {"fix", kMoreMemory}});
+  if (must_hold && note("", "the proxy's memory is spent", "new connections wait")) {
+    log_.warn("memory is spent, so new connections wait", {{"reason", usage_text()}, {"fix", kMoreMemory}});
   }
   if (const proxy::StalledTransfers stalled = proxy::transfers_to_end(sessions); !stalled.sessions.empty()) {
+    // HAProxy 2.6 frees the buffers of an ended transfer only when its client has read them, which may be never.
+    if (must_hold && loop_.now() - steered_.holds_since >= kStarvedMax) {
+      steered_.holds_since = loop_.now();
+      session_.close();
+      return restart_haproxy();
+    }
     // A session that is already ending could pass its id to another request before a second command arrived.
     const std::vector<std::string> before = std::exchange(steered_.ended_sessions, stalled.sessions);
     for (const std::string& id : stalled.sessions) {
       if (std::find(before.begin(), before.end(), id) == before.end()) commands.push_back("shutdown session " + id);
     }
-    if (note(stalled.backend, "the proxy has ended stalled transfers of the backend " + stalled.backend,
-             "their clients got an incomplete response, or none")) {
-      log_.warn("memory is nearly spent, so stalled transfers are ended",
-                {{"backend", stalled.backend}, {"reason", usage_text()}, {"fix", kFasterRequests}});
-    }
+    report_ended_transfers(stalled.backend);
     // Nothing more is ended until a trim has shown what this has gained.
     trimmed_at_ = {};
   }
   commands.empty() ? session_.close() : ask(std::move(commands), &MemoryGuard::on_sent);
+}
+
+void MemoryGuard::report_ended_transfers(const std::string& backend) {
+  // The backends of the detours (proxy/detours.h) are shared by all routes, and mean nothing to the user.
+  const bool is_detour = backend.starts_with(route::kReservedPrefix);
+  const std::string owner = is_detour ? "routes with compress or max_body" : "the backend " + backend;
+  if (note(is_detour ? "" : backend, "the proxy has ended stalled transfers of " + owner,
+           "their clients got an incomplete response, or none")) {
+    log_.warn("memory is nearly spent, so stalled transfers are ended",
+              {{"of", owner}, {"reason", usage_text()}, {"fix", kFasterRequests}});
+  }
 }
 
 std::uint64_t MemoryGuard::used_bytes() const {
@@ -222,7 +242,10 @@ std::uint64_t MemoryGuard::used_bytes() const {
 }
 
 std::string MemoryGuard::usage_text() const {
-  return "the proxy uses " + proxy::mebibytes_text(used_bytes()) + " of " + proxy::mebibytes_text(budget_.bytes);
+  std::uint64_t old_bytes = 0;
+  for (const ProxyProcesses::Process& old : processes_.old()) old_bytes += old.footprint.resident_bytes;
+  return "the proxy uses " + proxy::mebibytes_text(used_bytes()) + " of " + proxy::mebibytes_text(budget_.bytes) +
+         (old_bytes == 0 ? "" : ", including " + proxy::mebibytes_text(old_bytes) + " in old HAProxy processes");
 }
 
 bool MemoryGuard::note(const std::string& backend, const std::string& seen, std::string_view impact) {

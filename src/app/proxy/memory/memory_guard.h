@@ -1,7 +1,7 @@
 // MemoryGuard keeps `shoal proxy` within its budget of memory (proxy/memory/budget.h). Each round has these steps:
 //
 //   1. Measure the proxy's processes, and end old ones if necessary.
-//   2. Ask HAProxy for `show info`, unless it has been idle.
+//   2. Ask HAProxy for `show info` and for its last refusal, unless it has been idle.
 //   3. Ask for the backends' loads if there are many requests, and for the requests themselves if memory is critical.
 //   4. Send the new limits, and end stalled transfers.
 #pragma once
@@ -50,8 +50,10 @@ class MemoryGuard {
     bool has_answered = false;
     std::vector<std::string> ended_sessions;  // These are the stalled transfers that the last round has chosen.
     bool has_loads = false;
-    bool is_refusing = false;
+    std::string refusal;  // This is the last reply to kShowRefusal.
+    Instant refuses_until{};
     bool holds_connections = false;
+    Instant holds_since{};
   };
   struct Trouble {
     Instant until;
@@ -66,9 +68,12 @@ class MemoryGuard {
   void end_old_processes();
   void ask(std::vector<std::string> commands, Step next);
   void on_silence(const Error& error);
+  void restart_haproxy();
   void on_info(const std::vector<std::string>& replies);
+  void on_refusal(std::string_view backend);
   void on_loads(const std::vector<std::string>& replies);
   void send_limits(const proxy::BackendLoads& loads, std::string_view sessions);
+  void report_ended_transfers(const std::string& backend);
   void on_sent(const std::vector<std::string>& /*replies*/) { session_.close(); }
   [[nodiscard]] std::uint64_t used_bytes() const;
   [[nodiscard]] bool is_critical() const { return used_bytes() >= budget_.critical_bytes(); }

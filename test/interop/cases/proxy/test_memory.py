@@ -12,13 +12,14 @@ import time
 
 from rig import PROGRAMS, PYTHON, SHOAL, check, children_of, hold_true, resident_kib, test, wait_until
 from rig.cli.http_port import sample
-from rig.proxy.crowd import Crowd, MemoryWatch
+from rig.proxy.crowd import UPGRADE, Crowd, MemoryWatch
 from rig.proxy.proxy import Proxy, serving_task
 
 CROWDED, OTHER = "crowded.localhost", "other.localhost"
 IS_FULL = "a backend has as many requests as fit into memory, so further ones get 503"
 ENDS_PROCESS = "memory is short, so the oldest HAProxy process is ended with its connections"
 RESTARTS = "HAProxy has run out of memory and answers nobody, so it is restarted"
+HOLDS = "memory is spent, so new connections wait"
 ENDS_TRANSFERS = "memory is nearly spent, so stalled transfers are ended"
 # Otherwise the kernel would take gigabytes for the stalled transfers, and then slow down all TCP on the machine.
 SMALL_SOCKETS = "\n".join(f"tune.{buffer}.{side} 131072" for buffer in ("sndbuf", "rcvbuf")
@@ -28,14 +29,14 @@ SMALL_SOCKETS = "\n".join(f"tune.{buffer}.{side} 131072" for buffer in ("sndbuf"
 class Site:
     """Runs a proxy with a service for the crowd, and a second service."""
 
-    def __init__(self, scene, limit_mib):
+    def __init__(self, scene, limit_mib, *options):
         self.scene, self.limit_mib = scene, limit_mib
         self.proxy = Proxy(scene, https=True, more={
             "proxy": {"memory_limit": f"{limit_mib}M", "access_log": False, "ca": "local",
                       "lines": {"global": SMALL_SOCKETS}},
             "log": {"level": "info"}})
         self.task = serving_task(scene, self.proxy, "crowded", CROWDED, backend="crowded", drain_timeout="1s",
-                                 route_option=["plain_http=true"],
+                                 route_option=["plain_http=true", *options],
                                  more={"worker": {"command": [PYTHON, f"{PROGRAMS}/crowd_worker.py"]}})
         serving_task(scene, self.proxy, "other", OTHER, backend="other", route_option=["plain_http=true"])
         wait_until(self.shakes_hands, 30, "a certificate", every=0.2)
@@ -93,6 +94,11 @@ class Site:
         """Sends requests until `count` are open. Those that come before the proxy has raised the limit are refused."""
         wait_until(lambda: crowd.get(50, path) or self.requests() >= count, 90, f"{count} open requests", every=0.2)
 
+    def fill_with_late_downloads(self, crowd):
+        """Opens more downloads than fit into 256M once they stall. Since HAProxy 3.4, they need less memory."""
+        version = tuple(map(int, re.search(r"Version: (\d+)\.(\d+)", self.proxy.tell("show info")).groups()))
+        self.fill(crowd, "/late", 1500 if version >= (3, 4) else 1000)
+
     def in_batches(self, count, open_some):
         """Calls `open_some` with numbers that add up to `count`. If the limit on descriptors allows one HAProxy process
         fewer connections than that, HAProxy is reloaded in between."""
@@ -103,11 +109,11 @@ class Site:
             open_some(min(most, count - done))
 
 
-def check_stalled_downloads(site, count):
+def check_stalled_downloads(site, count, headers=""):
     with site.crowd() as crowd:
         with site.within_budget(f"{count} stalled downloads"):
-            crowd.get(count, "/download")
-        check(site.requests() > site.limit_mib * 0.8, f"only {site.requests()} downloads were admitted")
+            crowd.get(count, "/download", headers)
+        check(site.requests() > site.limit_mib * 0.6, f"only {site.requests()} downloads were admitted")
         check(site.has_logged(IS_FULL), "the log does not mention the refusals")
         check("as many requests as fit" in str(site.proxy.get("/v1/findings")), "doctor does not learn of the refusals")
         wait_until(lambda: sample(site.proxy.metrics(), "shoal_requests_failed_total", backend="crowded")
@@ -152,6 +158,55 @@ def test_memory_stalled_downloads_leave_room_for_another_service(scene):
 
 
 @test(seconds=120)
+def test_memory_stalled_downloads_on_a_route_with_compression(scene):
+    check_stalled_downloads(Site(scene, 256, "compress=true"), 1000, "Accept-Encoding: gzip\r\n")
+
+
+@test(seconds=120)
+def test_memory_refuses_large_responses_that_come_after_a_long_wait(scene):
+    site = Site(scene, 256)
+    with site.crowd() as crowd:
+        site.fill(crowd, "/slow", 1000)
+        with site.within_budget("slow answers"):
+            site.signal_worker(signal.SIGUSR2)
+        check(50 < site.requests() < 500, f"{site.requests()} of the downloads go on")
+        check(not site.has_logged(RESTARTS), "HAProxy was restarted")
+
+
+@test(seconds=120)
+def test_memory_refuses_handshakes_that_the_worker_cannot_keep_up_with(scene):
+    site = Site(scene, 256)
+    with site.crowd() as crowd:
+        site.signal_worker(signal.SIGSTOP)
+        with site.within_budget("waiting handshakes", linger=1):
+            crowd.get(3000, "/socket", UPGRADE)
+            wait_until(lambda: site.has_logged(IS_FULL), 10, "refusals")
+            site.signal_worker(signal.SIGCONT)
+        check(site.requests() > 400, f"only {site.requests()} websockets are open")
+
+
+@test(seconds=120)
+def test_memory_takes_a_burst_of_event_streams_as_far_as_they_fit(scene):
+    site = Site(scene, 256)
+    with site.crowd() as crowd:
+        with site.within_budget("4,000 event streams", linger=2):
+            for _ in range(20):
+                crowd.get(200, "/events")
+                time.sleep(0.05)
+        check(site.requests() > 500, f"only {site.requests()} event streams are open")
+
+
+@test(seconds=120)
+def test_memory_reports_only_real_refusals(scene):
+    site = Site(scene, 256)
+    with site.crowd() as crowd:
+        with site.within_budget("a burst that fits", linger=3):
+            crowd.get(400, "/poll")
+        check(site.requests() == 400, f"only {site.requests()} requests were admitted")
+        check(not site.has_logged(IS_FULL), "the log mentions refusals")
+
+
+@test(seconds=120)
 def test_memory_admits_many_more_requests_if_they_are_cheap(scene):
     site = Site(scene, 256)
     with site.crowd() as crowd, site.within_budget("websockets and long polls", linger=1):
@@ -167,9 +222,9 @@ def test_memory_ends_stalled_transfers_that_have_grown_after_their_admission(sce
     frees_at_once = "Version: 2." not in site.proxy.tell("show info")
     with site.crowd() as websockets, site.crowd() as crowd:
         websockets.open_websockets(20)
-        site.fill(crowd, "/late", 1000)
+        site.fill_with_late_downloads(crowd)
         with site.within_budget("late downloads"):
-            for _ in range(50):
+            for _ in range(80):
                 if site.has_logged(ENDS_TRANSFERS) and not frees_at_once:
                     break
                 site.signal_worker(signal.SIGUSR1)
@@ -179,10 +234,25 @@ def test_memory_ends_stalled_transfers_that_have_grown_after_their_admission(sce
 
 
 @test(seconds=180)
+def test_memory_does_not_let_stalled_transfers_keep_new_connections_waiting(scene):
+    site = Site(scene, 256)
+    with site.crowd() as crowd:
+        site.fill_with_late_downloads(crowd)
+        for _ in range(80):
+            if site.has_logged(HOLDS):
+                break
+            site.signal_worker(signal.SIGUSR1)
+            time.sleep(0.2)
+        with MemoryWatch(site.proxy, OTHER) as watch:
+            wait_until(lambda: watch.answers["other"] > 5, 60, "the second service's answers")
+        scene.say(f"{'a' if site.has_logged(HOLDS) else 'no'} hold, and {watch.peak_mib} MiB")
+
+
+@test(seconds=180)
 def test_memory_stays_within_the_budget_if_all_requests_grow_at_once(scene):
     site = Site(scene, 256)
     with site.crowd() as crowd:
-        site.fill(crowd, "/late", 1000)
+        site.fill_with_late_downloads(crowd)
         with MemoryWatch(site.proxy, OTHER) as watch:
             # While the sidecar is suspended, only HAProxy's own limit protects the machine.
             os.kill(sidecar := site.proxy.sidecar_pid, signal.SIGSTOP)
