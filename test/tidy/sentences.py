@@ -30,6 +30,7 @@ MAY_MATCH = {
     # Parsers of formats whose keywords have several words.
     "app/doctor/patch_inputs.cc": "parses haproxy.cfg",
     "app/proxy/haproxy/https_sources.cc": "parses the template that a released version has written",
+    "app/proxy/haproxy/lost_files.cc": "finds a `stats socket` line in haproxy.cfg",
     "config/runtime_socket.cc": "parses a `stats socket` line",
     "config/words.cc": "parses a value according to its setting's unit",
     "proxy/listeners.cc": "parses haproxy.cfg",

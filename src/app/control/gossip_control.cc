@@ -7,6 +7,7 @@
 #include "admin/page.h"
 #include "app/control/membership_api.h"
 #include "app/control/metrics.h"
+#include "base/backoff.h"
 #include "base/words.h"
 #include "cli/tasks/task_names.h"
 #include "config/private_ranges.h"
@@ -91,14 +92,12 @@ Result<void> GossipControl::open(std::uint16_t number) {
 void GossipControl::open_proxy_http() {
   const Result<void> opened = server_.open_http(*config_.http.bind);
   if (opened.ok()) return status_.set_http_finding(std::nullopt);
-  Rng rng(reactor::entropy_u64());
   const std::string& reason = opened.error().message;
-  if (http_retry_.fail(loop_.now(), reason, rng))
-    log_.error("the proxy serves without http.bind", {{"reason", reason}});
+  if (http_failures_ == 0) log_.error("the proxy serves without http.bind", {{"reason", reason}});
   status_.set_http_finding(admin::Finding{"http.bind", reason,
                                           "metrics, health checks and the status page cannot be reached",
                                           "make that address available, which the proxy notices within a minute"});
-  http_timer_.at(http_retry_.not_before());
+  http_timer_.at(loop_.now() + wait_after(http_failures_++, 5s, 60s));
 }
 
 /// A task with a token can ask questions and change itself. The proxies and the other tasks would ignore anything else.

@@ -22,7 +22,6 @@
 #include "app/control/steer_api.h"
 #include "app/control/token_api.h"
 #include "app/gossip/gossip_driver.h"
-#include "base/retry_state.h"
 
 namespace shoal::app {
 
@@ -94,7 +93,7 @@ class GossipControl {
   RenewApi renew_api_;
   MaintenanceApi maintenance_api_;
   StallReport stalls_;
-  RetryState http_retry_;
+  std::uint32_t http_failures_ = 0;
   reactor::Timer http_timer_{loop_, [this] { open_proxy_http(); }};
   // Only a sidecar that checks tokens has these two.
   std::unique_ptr<TokenApi> token_api_;

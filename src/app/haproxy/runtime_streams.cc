@@ -106,7 +106,8 @@ class RuntimeStreams::Line final : public reactor::ClientStreamHandler {
   }
 
   [[nodiscard]] bool is_listener_alive() const {
-    const reactor::ProcessFootprint now = listener_ > 0 ? reactor::footprint_of(listener_) : reactor::ProcessFootprint();
+    if (listener_ <= 0) return false;
+    const reactor::ProcessFootprint now = reactor::footprint_of(listener_);
     return now.resident_bytes > 0 && now.start_ticks == listener_start_ticks_;
   }
 
