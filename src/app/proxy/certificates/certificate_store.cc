@@ -5,12 +5,14 @@
 #include <charconv>
 
 #include "app/haproxy/haproxy_program.h"
+#include "app/proxy/certificates/acme/acme_dir.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/hash.h"
 #include "base/utc.h"
 #include "certificates/certificate_intake.h"
 #include "reactor/fs/directory.h"
 #include "reactor/system.h"
+#include "route/route.h"
 
 namespace shoal::app {
 namespace {
@@ -58,6 +60,13 @@ CertificateStore::CertificateStore(reactor::Loop& loop, const config::Config& co
 }
 
 void CertificateStore::start(bool checks_copies) {
+  const AcmeDir acme_dir(config_.acme);
+  add_scan({config_.proxy.certificates, files_.copies, 2});
+  if (!config_.acme.email.empty()) {
+    add_scan({acme_dir.certificates, "", 0});
+    acme_scan_ = scans_.back().get();
+  }
+  if (config_.proxy.ca == config::Ca::kLocal) add_scan({files_.local_certificates, "", 0});
   for (const std::string& copy : listed_copies(files_)) {
     if (!copy.starts_with(files_.copies + "/")) continue;
     const std::string id = copy.substr(files_.copies.size() + 1, kHashDigits);
@@ -65,16 +74,20 @@ void CertificateStore::start(bool checks_copies) {
     if (sources_.contains(id)) continue;
     Result<certificates::Bundle> bundle = read_bundle_from(copy, "");
     if (!bundle.ok()) continue;
-    sources_[id].copy = checks_copies ? "" : copy;
+    Source& source = sources_[id];
+    source.copy = checks_copies ? "" : copy;
+    // No scan would tell that the certificate is an ordered one if its original is gone.
+    for (const std::string& name : bundle->certificate.names) {
+      if (acme_scan_ == nullptr || hash_text(acme_dir.file_of(name, ".crt")) != id) continue;
+      source.file = acme_dir.file_of(name, ".crt");
+      source.found_by = acme_scan_;
+    }
     if (checks_copies) {
       candidates_[copy] = {id, std::move(bundle.value())};
     } else {
       accepted_[copy] = std::move(bundle.value());
     }
   }
-  add_scan({config_.proxy.certificates, files_.copies, 2});
-  if (!config_.acme.email.empty()) add_scan({config_.acme.dir + "/certificates", "", 0});
-  if (config_.proxy.ca == config::Ca::kLocal) add_scan({files_.local_certificates, "", 0});
   first_list_at_ = loop_.now() + kFirstScanMost;
   check_candidates();
 }
@@ -144,7 +157,29 @@ void CertificateStore::take_scan(const CertificateScan& scan, const CertificateS
   drop_missing(scan, outcome.is_hurried);
 }
 
+/// Returns the needed hosts that no valid certificate with an original covers, and the wildcards that would cover them.
+std::set<std::string> CertificateStore::names_without_original() const {
+  std::set<std::string> covered;
+  for (const auto& [id, source] : sources_) {
+    const certificates::Bundle* const bundle = accepted(source);
+    if (bundle == nullptr || source.found_by == nullptr || !source.found_by->found().contains(source.file)) continue;
+    const certificates::Certificate& present = bundle->certificate;
+    if (present.is_valid_at(reactor::wall_clock_ms())) covered.insert(present.names.begin(), present.names.end());
+  }
+  std::set<std::string> out;
+  for (const std::string& host : needed_hosts_()) {
+    const std::string wildcard = route::wildcard_of(host);
+    if (!covered.contains(host) && !covered.contains(wildcard)) out.insert({host, wildcard});
+  }
+  return out;
+}
+
 void CertificateStore::drop_missing(const CertificateScan& scan, bool at_once) {
+  std::optional<std::set<std::string>> lacking;
+  const auto is_needed = [&](const std::string& name) {
+    if (needed_hosts_ && !lacking) lacking = names_without_original();
+    return !lacking || lacking->contains(name);
+  };
   for (auto next = sources_.begin(); next != sources_.end();) {
     const auto entry = next++;
     Source& source = entry->second;
@@ -155,6 +190,13 @@ void CertificateStore::drop_missing(const CertificateScan& scan, bool at_once) {
     // them.
     if (source.found_by == nullptr ? !has_scanned() : source.found_by != &scan) continue;
     if (scan.found().contains(source.file) || std::any_of(unreadable_.begin(), unreadable_.end(), hides_it)) continue;
+    // The order that replaces a lost certificate may fail for days.
+    if (const certificates::Bundle* const kept = &scan == acme_scan_ ? accepted(source) : nullptr;
+        kept != nullptr && std::any_of(kept->certificate.names.begin(), kept->certificate.names.end(), is_needed)) {
+      source.fault.clear();
+      source.read = {};
+      continue;
+    }
     // Wait for one more scan, because a file can be briefly missing while it is replaced.
     if (!std::exchange(source.is_missing, true) && !at_once) continue;
     has_changed_ = accepted_.erase(source.copy) > 0 || has_changed_;

@@ -1,6 +1,7 @@
 // CertificateStore tracks the certificate files in proxy.certificates and acme.dir. HAProxy never reads the originals,
 // because one invalid file would prevent it from starting. Instead it loads copies of files that have stopped changing
 // and have passed `haproxy -c`. If an original becomes invalid, its last valid copy stays in use, even across restarts.
+// So does the copy of an ordered certificate whose original is deleted, for as long as a host has no other.
 #pragma once
 
 #include <cstdint>
@@ -44,6 +45,8 @@ class CertificateStore {
   /// been scanned, or after a few seconds if a directory hangs.
   CertificateStore(reactor::Loop& loop, const config::Config& config, Log* log, std::function<void()> on_settled);
 
+  /// `hosts` returns the names that need a certificate. Until this is called, every name counts as needed.
+  void set_needed_hosts(std::function<std::set<std::string>()> hosts) { needed_hosts_ = std::move(hosts); }
   /// Starts scanning. If `checks_copies` is true, copies from an earlier run are validated again, because HAProxy's
   /// version may have changed.
   void start(bool checks_copies);
@@ -75,6 +78,7 @@ class CertificateStore {
   void take_scans();
   void take_scan(const CertificateScan& scan, const CertificateScan::Outcome& outcome);
   [[nodiscard]] bool has_scanned() const;
+  [[nodiscard]] std::set<std::string> names_without_original() const;
   void drop_missing(const CertificateScan& scan, bool at_once);
   void read_source(const std::string& id, Source& source, const Result<std::vector<std::string>>& texts);
   void on_copied(const Result<void>& copied);
@@ -89,6 +93,7 @@ class CertificateStore {
   const config::Config& config_;
   Log* const log_;
   std::function<void()> on_settled_;
+  std::function<std::set<std::string>()> needed_hosts_;
   const proxy::Files files_;
   reactor::BackgroundJob copying_;
   MemoryFiles check_file_;
@@ -96,6 +101,7 @@ class CertificateStore {
   reactor::Timer timer_;
   // Each directory has its own scan, so that a hanging directory delays no other.
   std::vector<std::unique_ptr<CertificateScan>> scans_;
+  const CertificateScan* acme_scan_ = nullptr;
 
   // The key is a hash of the original's path. The file names of its copies begin with the same hash.
   std::map<std::string, Source> sources_;

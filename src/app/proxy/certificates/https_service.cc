@@ -35,6 +35,12 @@ HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Lo
       publisher_(loop, config, core, reloads, store_, [this] { watch_hosts(); }),
       handshakes_(loop, config, log, [this] { orders_ ? orders_->wake() : void(); }),
       timer_(loop, [this] { look_at_hosts(); }) {
+  store_.set_needed_hosts([this] {
+    std::set<std::string> hosts = all_hosts_();
+    hosts.merge(served_hosts_());
+    if (!config_.proxy.default_certificate.empty()) hosts.insert(config_.proxy.default_certificate);
+    return hosts;
+  });
   store_.start(false);
   timer_.at(loop.now());
   if (config.proxy.ca == config::Ca::kLocal) {

@@ -141,6 +141,22 @@ def test_a_certificate_that_is_lost_while_the_proxy_runs_is_ordered_at_once(scen
 
 
 @test(seconds=300)
+def test_the_copies_serve_on_if_acme_dir_is_deleted_while_no_order_succeeds(scene):
+    proxy = OrderingProxy(scene, Pebble(scene))
+    serial, client = proxy.wait_certificate(), proxy.secure
+    proxy.pebble.stop()
+    delete(proxy.acme_dir)
+    wait_until((proxy.acme_dir / "certificates").exists, 30, "the next order to create the directory")
+    hold_true(lambda: client.serial(APP) == serial, 10, "the old certificate", every=0.5)
+    proxy.restart()
+    client.wait_certificate(APP)
+    hold_true(lambda: client.serial(APP) == serial, 8, "the old certificate after a restart", every=0.5)
+    proxy.pebble.start()
+    proxy.signal(signal.SIGHUP)
+    proxy.wait_certificate(other_than=serial)
+
+
+@test(seconds=300)
 def test_a_certificate_follows_acme_server_even_without_a_record_of_its_order(scene):
     staging = Pebble(scene)
     production = Pebble(scene, beside=staging)
