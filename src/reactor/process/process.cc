@@ -99,6 +99,8 @@ int become(const Plan& plan) {
   }
   close_all_but(kFirstPassed + plan.passed, plan.error_fd, plan.fd_end);
   default_signal_handlers();
+  // The reader may also be gone. HAProxy ignores this signal itself, but only after it has printed its first lines.
+  if (plan.drops_unread_output) ::signal(SIGPIPE, SIG_IGN);
   sigset_t blocked;
   sigemptyset(&blocked);
   if (plan.blocked_signal != 0) sigaddset(&blocked, plan.blocked_signal);

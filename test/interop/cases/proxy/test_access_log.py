@@ -61,6 +61,12 @@ def kill_all(pids):
     wait_until(lambda: not any(map(is_running, pids)), 10, "the end of the killed processes")
 
 
+def kill_helpers(proxy):
+    """Kills the helpers together with their spares, so that none takes over."""
+    wait_until(lambda: len(proxy.helpers("shoal-spare")) == len(proxy.helpers()), 20, "a spare for each helper")
+    kill_all(proxy.helpers("shoal-spare") + proxy.helpers())
+
+
 @test(seconds=180)
 def test_the_logs_go_on_after_their_helpers_are_killed(scene):
     proxy = LoggingProxy(scene)
@@ -77,6 +83,15 @@ def test_the_logs_go_on_after_their_helpers_are_killed(scene):
     proxy.log.wait_for("ALERT.*exited with code 137", 20, mark)
     proxy.stop()
     wait_until(lambda: not proxy.helpers() + proxy.helpers("shoal-spare"), 20, "the helpers to end with the proxy")
+
+
+@test(seconds=120)
+def test_haproxy_starts_again_after_all_helpers_are_killed(scene):
+    proxy = LoggingProxy(scene)
+    kill_helpers(proxy)
+    worker = proxy.haproxy_pid()
+    os.kill(int(worker), signal.SIGKILL)
+    wait_until(lambda: not is_running(int(worker)) and proxy.routes_are_loaded(), 30, "a new HAProxy", every=0.2)
 
 
 def check_rotations(proxy):
