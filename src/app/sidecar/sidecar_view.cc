@@ -1,10 +1,12 @@
 #include "app/sidecar/sidecar_view.h"
 
 #include <cstdio>
+#include <cstring>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "reactor/fs/output_state.h"
 #include "reactor/system.h"
 #include "status/servers/server_list.h"
 #include "status/shares/share_report.h"
@@ -14,6 +16,17 @@
 #include "status/sidecar/watched_backends.h"
 
 namespace shoal::app {
+namespace {
+
+status::LogOutput haproxy_log_output(const config::Config& config, const sidecar::Core& core) {
+  const bool may_log = !config.haproxy.command.empty() && (!config.proxy.is_on || config.proxy.access_log);
+  if (!may_log || !core.proxy_up(0)) return {};
+  const reactor::OutputState state = reactor::stdout_state_of(static_cast<pid_t>(core.session(0).info().pid));
+  // A user's own haproxy.cfg may not log to stdout at all.
+  return {state.has_no_reader && config.proxy.is_on, state.write_error == 0 ? "" : std::strerror(state.write_error)};
+}
+
+}  // namespace
 
 SidecarView::ProxyFacts SidecarView::proxy_facts(Instant now) const {
   return core_ == nullptr ? ProxyFacts() : status::proxy_facts(*core_, config_.haproxy, now);
@@ -135,6 +148,7 @@ void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>
   status::find_pending_tags(*core_, tags_, out);
   configs_.add_findings(out);
   dropped_logs_.find_trouble(now, out);
+  haproxy_log_output(config_, *core_).find_trouble(out);
   if (state_file_ != nullptr) state_file_->find_trouble(out);
   if (routing_ == nullptr) return;
   routing_->find_trouble(out);
@@ -148,6 +162,7 @@ void SidecarView::measure(Instant now, admin::Exposition& out) const {
   status::measure_sidecar(out, *core_, config_.haproxy, all, labels_, now,
                           std::chrono::milliseconds(reactor::wall_clock_ms()));
   dropped_logs_.measure(out);
+  if (!config_.haproxy.command.empty()) haproxy_log_output(config_, *core_).measure(out);
   status::measure_shares(out, shares(now, {}));
   if (routing_ != nullptr) routing_->measure(all, out);
 }

@@ -15,6 +15,7 @@
 #include "reactor/bare_fork.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/mounts.h"
+#include "reactor/fs/output_state.h"
 #include "reactor/fs/relay_input.h"
 #include "reactor/fs/relayed_file.h"
 #include "reactor/output.h"
@@ -45,7 +46,9 @@ void copy_until_end(RelayInput& from, RelayedFile to) {
   for (std::string_view text; !(text = from.read(piece)).empty();) {
     // The spare would keep the old file open, and with it its space on the disk.
     if (to.follow_rotation()) from.end_spare();
+    const bool was_failing = to.write_error() != 0;
     to.write(text);
+    if (was_failing || to.write_error() != 0) publish_write_error(from.pipe(), to.write_error());
     if (text.size() < piece.size() / 2) ::poll(nullptr, 0, kRelayRestMs);
   }
 }

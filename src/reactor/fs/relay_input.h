@@ -29,6 +29,7 @@ class RelayInput {
   [[nodiscard]] std::string_view read(std::span<char> buffer);
   /// Ends the spare, so that read() forks another. Call this after a descriptor has changed.
   void end_spare();
+  [[nodiscard]] int pipe() const { return pipe_; }
 
  private:
   void fork_spare();

@@ -76,9 +76,10 @@ Result<void> RelayedFile::reopen(mode_t mode) const {
 }
 
 void RelayedFile::write(std::string_view text) {
+  const bool was_failing = write_error_ != 0;
   // A full disk can cut a line, which the next one must not continue.
-  bool works = !is_failing_ || !ends_inside_line_ || ::write(fd_, "\n", 1) == 1;
-  if (works && is_failing_) ends_inside_line_ = false;
+  bool works = !was_failing || !ends_inside_line_ || ::write(fd_, "\n", 1) == 1;
+  if (works && was_failing) ends_inside_line_ = false;
   while (works && !text.empty()) {
     const ssize_t size = ::write(fd_, text.data(), text.size());
     works = size > 0;
@@ -86,13 +87,13 @@ void RelayedFile::write(std::string_view text) {
     ends_inside_line_ = text[static_cast<std::size_t>(size) - 1] != '\n';
     text.remove_prefix(static_cast<std::size_t>(size));
   }
-  const int error = errno;
+  write_error_ = works ? 0 : errno;
   lost_lines_ += static_cast<std::uint64_t>(std::count(text.begin(), text.end(), '\n'));
-  if (std::exchange(is_failing_, !works) == !works) return;
+  if (was_failing == !works) return;
   if (works) {
     report_({.kind = RelayNews::Kind::kWritesAgain, .file = path_, .lost_lines = std::exchange(lost_lines_, 0)});
   } else {
-    report_({.kind = RelayNews::Kind::kCannotWrite, .file = path_, .reason = std::strerror(error)});
+    report_({.kind = RelayNews::Kind::kCannotWrite, .file = path_, .reason = std::strerror(write_error_)});
   }
 }
 

@@ -23,6 +23,8 @@ class RelayedFile {
   /// Opens the file's path again if it no longer leads to the open file. Returns true if it has done so.
   bool follow_rotation();
   void write(std::string_view text);
+  /// Returns the errno of the last write, or 0 if that has worked.
+  [[nodiscard]] int write_error() const { return write_error_; }
 
  private:
   [[nodiscard]] Result<void> reopen(mode_t mode) const;
@@ -33,7 +35,7 @@ class RelayedFile {
   bool can_follow_ = false;  // False if the path never led to the file, as with one from another mount namespace.
   std::optional<std::chrono::steady_clock::time_point> missing_since_;
   bool has_reopen_failed_ = false;
-  bool is_failing_ = false;
+  int write_error_ = 0;
   bool ends_inside_line_ = false;  // True if the last byte that was written is not a newline.
   std::uint64_t lost_lines_ = 0;
 };

@@ -43,4 +43,19 @@ void DroppedLogs::measure(admin::Exposition& out) const {
   out.value(total_);
 }
 
+void LogOutput::find_trouble(std::vector<admin::Finding>& out) const {
+  if (has_no_reader) {
+    out.push_back({"HAProxy's log", "nothing reads HAProxy's stdout any more", "the access log has ended",
+                   "stop the proxy and start it again, together with any program that collects its log"});
+  } else if (!write_error.empty()) {
+    out.push_back({"HAProxy's log", "its file cannot be written: " + write_error, "the access log loses its lines",
+                   "check the disk of the file that gets shoal's stdout, and make room there"});
+  }
+}
+
+void LogOutput::measure(admin::Exposition& out) const {
+  out.gauge("shoal_haproxy_log_failing", "Whether HAProxy's stdout has no reader, or its file cannot be written.");
+  out.value(has_no_reader || !write_error.empty() ? 1 : 0);
+}
+
 }  // namespace shoal::status

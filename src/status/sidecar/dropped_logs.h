@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "admin/exposition.h"
@@ -37,6 +38,15 @@ class DroppedLogs {
   std::uint64_t recent_ = 0;  // The finding reports this much of `total_`.
   Instant log_at_{};
   Instant shown_until_{};
+};
+
+/// LogOutput reports that the lines are lost after HAProxy has written them to its stdout.
+struct LogOutput {
+  bool has_no_reader = false;
+  std::string write_error;  // This says why the helper process cannot write the log's file, or is empty.
+
+  void find_trouble(std::vector<admin::Finding>& out) const;
+  void measure(admin::Exposition& out) const;
 };
 
 }  // namespace shoal::status

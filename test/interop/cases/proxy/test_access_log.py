@@ -6,7 +6,7 @@ import pathlib
 import resource
 import signal
 
-from rig import Log, check, is_running, test, wait_until
+from rig import Log, check, is_running, own_tmpfs, test, wait_until
 from rig.cli import doctor
 from rig.cli.http_port import sample
 from rig.proxy.proxy import Proxy
@@ -14,14 +14,15 @@ from rig.proxy.restarts import replace
 
 HOST = "app.example.com"
 DROPPED = "shoal_haproxy_dropped_logs_total"
+FAILING = "shoal_haproxy_log_failing"
 
 
 class LoggingProxy(Proxy):
     """Writes its access log to `file`. At the log level info, HAProxy's stderr goes through a relay too."""
 
-    def __init__(self, scene, redirection=">>"):
+    def __init__(self, scene, redirection=">>", file="access.log"):
         super().__init__(scene, more={"log": {"level": "info"}}, start=False)
-        self.file, self._numbers = pathlib.Path(scene.path("access.log")), itertools.count()
+        self.file, self._numbers = pathlib.Path(scene.path(file)), itertools.count()
         self.inside = ["sh", "-c", f'exec "$@" {redirection}{self.file}', "sh"]
         self.start().inside = ()
         wait_until(self.routes_are_loaded, 30, "HAProxy to answer")
@@ -190,3 +191,26 @@ def test_lines_that_haproxy_drops_are_reported(scene):
     overflow()
     wait_until(lambda: is_counted(2800), 20, "the metric to include both processes", every=0.3)
     doctor.wait_for(proxy, f"dropped {int(sample(proxy.metrics(), DROPPED))} of its lines")
+
+
+@test(seconds=120)
+def test_a_full_disk_and_a_dead_access_log_are_reported_also_after_a_replacement(scene):
+    os.mkdir(scene.path("disk"))
+    own_tmpfs(scene.path("disk"), "-o", "size=64k")
+    proxy, filler = LoggingProxy(scene, file="disk/access.log"), pathlib.Path(scene.path("disk/filler"))
+
+    def wait_metric(value):
+        wait_until(lambda: proxy.request() and sample(proxy.metrics(), FAILING) == value, 30, f"{FAILING} {value}")
+    check(sample(proxy.metrics(), FAILING) == 0, "a working log is reported")
+    with contextlib.suppress(OSError):
+        filler.write_bytes(bytes(65536))
+    wait_metric(1)
+    doctor.wait_for(proxy, "HAProxy's log.*No space left")
+    replace(proxy)
+    doctor.wait_for(proxy, "HAProxy's log.*No space left")
+    filler.unlink()
+    wait_metric(0)
+    check(not [one for one in doctor.of(proxy) if "cannot be written" in one["seen"]], "the finding outlasts the fault")
+    kill_helpers(proxy)
+    wait_metric(1)
+    doctor.wait_for(proxy, "nothing reads HAProxy's stdout")
