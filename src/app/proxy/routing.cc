@@ -12,6 +12,7 @@
 #include "reactor/system.h"
 #include "status/routes/maintenance_report.h"
 #include "status/routes/route_findings.h"
+#include "status/routes/route_options.h"
 #include "status/routes/stray_routes.h"
 
 namespace shoal::app {
@@ -33,6 +34,20 @@ bool may_divert_requests(const proxy::Lines& lines, const std::string& backend) 
 bool is_own_backend(const proxy::Lines& lines, const std::string& backend) {
   return proxy::own_sections(lines, "backend").contains(backend) ||
          proxy::own_sections(lines, "listen").contains(backend);
+}
+
+/// Returns why the proxy answers 503 for the route, or an empty string. The details are left to `shoal doctor`, because
+/// they quote the settings, and anybody may see the routes on http.bind.
+std::string why_closed(const admin::RouteRow& row, const ProxyReloads& reloads) {
+  if (row.option(route::kRedirectTo)) return {};
+  for (std::string_view names = row.option(route::kAuth).value_or(""); !names.empty();) {
+    const std::string_view name = take_until(names, ',');
+    if (!reloads.has_closed_auth(name)) continue;
+    return "the route has auth=" + std::string(name) + ", which the proxy cannot set up; run `shoal doctor` to see why";
+  }
+  const bool needs_backend = !row.option(route::kRedirect) && !row.option(route::kRespond) && !row.maintenance_message;
+  if (!needs_backend || !reloads.has_closed(row.backend)) return {};
+  return "the proxy has closed the route's backend, because HAProxy refuses its lines; run `shoal doctor` to see which";
 }
 
 }  // namespace
@@ -199,7 +214,12 @@ void Routing::handle_requests(admin::ApiDispatcher& api) {
 
 admin::RouteList Routing::list_states() const {
   admin::RouteList out = route_service_->list();
-  if (auth_ != nullptr) auth_->amend(out);
+  if (reloads_ == nullptr) return out;
+  auth_->amend(out);
+  for (admin::RouteRow& row : out.routes) {
+    std::string fault = row.fault ? "" : why_closed(row, *reloads_);
+    if (!fault.empty()) status::close_route(std::move(fault), row);
+  }
   return out;
 }
 
@@ -293,7 +313,9 @@ void Routing::prepare_findings(const std::function<void()>& done) {
 }
 
 void Routing::find_trouble(std::vector<admin::Finding>& out) const {
-  const admin::RouteList all = list_states();
+  // The blockers already describe the faults that list_states() would add.
+  admin::RouteList all = route_service_->list();
+  if (auth_ != nullptr) auth_->amend(all);
   status::add_route_findings(all, proxy::own_sections(config_.proxy.lines, "backend"), out);
   status::add_exemption_findings(router_, out);
   status::add_loop_findings(router_, out);

@@ -1,6 +1,7 @@
 #include "status/routes/route_options.h"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "route/answers.h"
@@ -40,6 +41,12 @@ void describe_options(const route::Options& options, const route::Router::Rules&
   if (route::has_answer(options) && !row.fault) row.state = admin::RouteState::kActive;
   if (row.maintenance_message) row.state = admin::RouteState::kMaintenance;
   if (options.is_on(route::kRedirectTo)) row.state = admin::RouteState::kActive;
+}
+
+void close_route(std::string fault, admin::RouteRow& row) {
+  row.fault = std::move(fault);
+  const bool would_serve = row.state == admin::RouteState::kActive || row.state == admin::RouteState::kHeld;
+  if (would_serve) row.state = admin::RouteState::kUnavailable;
 }
 
 }  // namespace shoal::status

@@ -11,4 +11,7 @@ namespace shoal::status {
 /// answers the route's requests itself, whatever the state of the backend's tasks.
 void describe_options(const route::Options& options, const route::Router::Rules& rules, admin::RouteRow& row);
 
+/// Notes that HAProxy answers all of the route's requests with 503. `fault` gives the reason and the fix.
+void close_route(std::string fault, admin::RouteRow& row);
+
 }  // namespace shoal::status

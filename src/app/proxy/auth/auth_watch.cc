@@ -5,6 +5,7 @@
 
 #include "base/words.h"
 #include "proxy/auth_rules.h"
+#include "status/routes/route_options.h"
 
 namespace shoal::app {
 namespace {
@@ -135,10 +136,8 @@ void AuthWatch::amend(admin::RouteList& list) const {
     while (!names.empty() && !row.fault) {
       const auto server = servers_.find(take_until(names, ','));
       if (server == servers_.end() || !server->second.verdict.is_down) continue;
-      row.fault = server->second.verdict.seen + "; " + server->second.verdict.fix;
+      status::close_route(server->second.verdict.seen + "; " + server->second.verdict.fix, row);
     }
-    const bool would_serve = row.state == admin::RouteState::kActive || row.state == admin::RouteState::kHeld;
-    if (row.fault && would_serve) row.state = admin::RouteState::kUnavailable;
   }
 }
 

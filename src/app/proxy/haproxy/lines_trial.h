@@ -49,6 +49,7 @@ class LinesTrial {
   [[nodiscard]] const proxy::Lines& lines() const { return lines_; }
   /// Returns lines(), with those backends closed whose lines HAProxy refuses.
   [[nodiscard]] const proxy::Lines& for_template() const { return for_template_; }
+  [[nodiscard]] bool has_closed(const std::string& backend) const { return choice_.closed.contains(backend); }
   [[nodiscard]] const std::string& mark() const { return mark_; }
   [[nodiscard]] bool is_on_trial() const { return is_chosen_ && !is_good_ && obstacle().empty(); }
   /// Returns true if the lines in the settings have failed their trial.

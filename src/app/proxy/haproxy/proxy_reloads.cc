@@ -201,6 +201,11 @@ bool ProxyReloads::has_other_default() const {
 
 void ProxyReloads::follow_trial() {
   haproxy_.poll();
+  if (const std::uint64_t pid = core_.session(0).info().pid; pid != loaded_pid_) {
+    if (written_mark_.empty()) note_closed_auth();  // HAProxy's first start has used the same inputs.
+    loaded_pid_ = pid;
+    loaded_closed_auth_ = written_closed_auth_;
+  }
   if (is_loading() && (haproxy_.is_gone() || haproxy_.has_reload_failed())) {
     reload_.reloader().on_request_failed(
         loop_.now(), 0,
@@ -283,6 +288,13 @@ bool ProxyReloads::awaits_lost_lists() {
   return true;
 }
 
+void ProxyReloads::note_closed_auth() {
+  written_closed_auth_.clear();
+  for (const auto& [name, scheme] : config_.proxy.auth) {
+    if (!read_.inputs.auth.contains(name)) written_closed_auth_.insert(name);
+  }
+}
+
 void ProxyReloads::write_template() {
   if (certificates_ != nullptr) written_default_ = certificates_->default_file();
   proxy::ConfigOptions options = config_options(config_, read_.inputs);
@@ -293,6 +305,7 @@ void ProxyReloads::write_template() {
   written_mark_ = trial_.mark();
   must_write_ = false;
   written_backends_ = backends_;
+  note_closed_auth();
   const std::uint64_t hash = hash64(as_bytes(text));
   if (std::exchange(written_hash_, hash) == hash && !is_forced_ && !must_restore) return timer_.at(loop_.now());
   write_at_ = std::max(write_at_, loop_.now() - (kReloadBurst - 1) * kReloadInterval) + kReloadInterval;

@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -66,6 +67,10 @@ class ProxyReloads {
   [[nodiscard]] bool may_be_outdated() const;
   /// Returns the value of proxy.lines that HAProxy has, or is about to get.
   [[nodiscard]] const proxy::Lines& lines() const { return trial_.lines(); }
+  /// Returns true if the backend serves no request, because HAProxy refuses its lines.
+  [[nodiscard]] bool has_closed(const std::string& backend) const { return trial_.has_closed(backend); }
+  /// Returns true if the running HAProxy answers 503 for this name in proxy.auth, because its files could not be used.
+  [[nodiscard]] bool has_closed_auth(std::string_view name) const { return loaded_closed_auth_.contains(name); }
   [[nodiscard]] const proxy::Inputs& inputs() const { return read_.inputs; }
   /// Returns true if the running HAProxy process has loaded the current value of lines().
   [[nodiscard]] bool has_loaded_lines() const {
@@ -98,6 +103,7 @@ class ProxyReloads {
   void repair_if_gone();
   void restore_lost_files();
   [[nodiscard]] bool awaits_lost_lists();
+  void note_closed_auth();
   void write_template();
   void on_written(const Result<void>& written);
   void reload_if_needed();
@@ -130,6 +136,10 @@ class ProxyReloads {
   std::shared_ptr<const certificates::CertificateList>
       certificates_;             // This is null until the certificates have been read.
   std::string written_default_;  // This is the path of the default certificate in the written template, if any.
+  // These names in proxy.auth are closed in the written template, and in the HAProxy process `loaded_pid_`.
+  std::set<std::string, std::less<>> written_closed_auth_;
+  std::set<std::string, std::less<>> loaded_closed_auth_;
+  std::uint64_t loaded_pid_ = 0;
   std::uint64_t written_hash_ = 0;
   std::string written_mark_;  // This identifies the lines in the written template.
   std::vector<std::function<void()>> list_savers_;

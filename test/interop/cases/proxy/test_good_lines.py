@@ -1,4 +1,5 @@
 """Tests the proxy with proxy.lines that need something from the host which is missing, at first or later on."""
+import json
 import os
 import pathlib
 import signal
@@ -8,7 +9,9 @@ import subprocess
 from rig import accepts_tcp, check, free_port, hold_true, http_get, own_network, own_tmpfs, released, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import said
+from rig.cli.http_port import sample
 from rig.proxy.client import RoutedLoad
+from rig.proxy.options import user_line
 from rig.proxy.proxy import routed_task, serving_task
 from rig.proxy.restarts import start_beside
 from rig.proxy.surroundings import APP, GOOD, NEW, Site, exporter
@@ -236,3 +239,42 @@ def test_a_lost_file_of_the_lines_is_reported_before_a_reload_and_after_a_replac
     start_beside(site.proxy, "--replace").wait(20)
     site.proxy.log.wait_for(f"cannot load the last good proxy.lines.*{blocked}", 60, mark)
     site.client.expect({APP: "web", f"{APP}/private": 403})
+
+
+@test(seconds=180)
+def test_a_route_is_reported_as_down_while_its_backend_is_closed_or_its_users_are_unreadable(scene):
+    blocked, users = pathlib.Path(scene.path("blocked")), pathlib.Path(scene.path("users"))
+
+    def provide():
+        blocked.write_text("/private\n", encoding="ascii")
+        users.write_text(user_line("alice", "secret") + "\n", encoding="ascii")
+
+    def explained(host):
+        return json.loads(site.proxy.command("explain", f"http://{host}/", "-o", "json"))["result"]
+
+    def expect(host, status, result):
+        site.wait_answer(host, status)
+        wait_until(lambda: explained(host) == result, 20, f"{host} to be explained as {result}", every=0.2)
+        site.proxy.wait_state(host, "unavailable" if status == 503 else "active")
+        wait_until(lambda: sample(site.proxy.metrics(), "shoal_routes_down", backend=host) == (status == 503), 10,
+                   f"the metric of {host}", every=0.2)
+
+    provide()
+    site = Site(scene, more={"proxy.auth": {"staff": f"basic {users}"},
+                             'haproxy.backend."shop.test"': {"lines": f"http-request deny if {{ path -f {blocked} }}"}})
+    serving_task(scene, site.proxy, "shop", "shop.test")
+    serving_task(scene, site.proxy, "staff", "staff.test", route_option=["auth=staff"])
+    blocked.unlink()
+    users.unlink()
+    # The running HAProxy still has both files' contents.
+    site.reload("cannot load the last good proxy.lines")
+    expect("shop.test", "shop", "served")
+    expect("staff.test", 401, "served")
+    site.crash()
+    expect("shop.test", 503, "closed")
+    expect("staff.test", 503, "closed")
+    expect(APP, "web", "served")
+    provide()
+    site.proxy.signal(signal.SIGHUP)
+    expect("shop.test", "shop", "served")
+    expect("staff.test", 401, "served")
