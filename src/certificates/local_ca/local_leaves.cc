@@ -86,6 +86,11 @@ void LocalLeaves::on_failed(const std::string& file) {
   end_quiet();
 }
 
+bool LocalLeaves::has_failed(std::string_view host) const {
+  const auto found = entries_.find(file_of(host));
+  return found != entries_.end() && found->second.has_failed;
+}
+
 bool LocalLeaves::has_failures() const {
   return std::any_of(entries_.begin(), entries_.end(), [](const auto& one) { return one.second.has_failed; });
 }

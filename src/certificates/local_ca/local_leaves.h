@@ -45,6 +45,7 @@ class LocalLeaves {
   /// Records that the file could not be written or deleted.
   void on_failed(const std::string& file);
   [[nodiscard]] bool has_failures() const;
+  [[nodiscard]] bool has_failed(std::string_view host) const;
 
   /// Returns at most `count_max` files that need attention, the most urgent first. Call step_for() with the content of
   /// each. This takes constant time while there is nothing to do.

@@ -129,7 +129,7 @@ CertificateRow describe_host(const HostFacts& facts, const OrderReport& orders, 
     row.fix = "if acme.server is a staging server, change it; if it is a private CA, name its root in proxy.roots_file";
   }
   if (order->order_at_ms != kNeverMs) row.renews_ms = std::max(order->order_at_ms, now_ms);
-  const bool is_directory_at_fault = order->needs_order && !orders.directory_fault.empty();
+  const bool is_directory_at_fault = (order->needs_order || order->is_requested) && !orders.directory_fault.empty();
   OrderReport::Name shown = *order;
   if (is_directory_at_fault) shown.failure = {Cause::kStorage, orders.directory_fault};
   if (shown.failure.text.empty()) return row;

@@ -35,6 +35,7 @@ OrderReport report_orders(std::int64_t now_ms, const OrderPlanner& planner, cons
     OrderReport::Name& order = out.names[name];
     const OrderBook::Attempt& attempt = book.attempt_of(name);
     order.needs_order = planner.needs_order(now_ms, holdings, book, name);
+    order.is_requested = planner.is_requested(name);
     order.order_at_ms = planner.order_at_ms(now_ms, holdings, book, name);
     if (order.needs_order || attempt.at_ms > now_ms - to_ms(kNeedlessFailureShown)) order.failure = attempt.failure;
     if (order.needs_order && !planner.general_failure().text.empty()) order.failure = planner.general_failure();

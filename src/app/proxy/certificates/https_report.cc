@@ -110,11 +110,12 @@ void HttpsReport::find_trouble(std::vector<admin::Finding>& out) const {
 void HttpsReport::find_in_settings(std::vector<admin::Finding>& out) const {
   if (!orders_.directory_fault.empty()) {
     out.push_back({config_.acme.dir, orders_.directory_fault, "no certificate is ordered or renewed",
-                   "let the proxy's user write there", admin::kError});
+                   "let the proxy's user write there, and check that the disk has room", admin::kError});
   }
   if (parts_.local_authority != nullptr && !parts_.local_authority->fault().empty()) {
     out.push_back({"proxy.ca", parts_.local_authority->fault(), "no certificate is issued or renewed",
-                   "let the proxy's user read and write ca in proxy.dir", admin::kError});
+                   "let the proxy's user read and write ca in proxy.dir, and check that the disk has room",
+                   admin::kError});
   }
   if (const std::string& fault = parts_.handshakes.roots_fault(); !fault.empty() && !config_.proxy.roots_file.empty()) {
     out.push_back({"proxy.roots_file", fault, "certificates from its CAs count as untrusted",

@@ -222,6 +222,7 @@ bool HttpsService::is_under_way(const admin::CertificateRow& row, Renewal& renew
     return false;
   }
   if (orders_ ? orders_->is_requested(renewal.name) : local_authority_->is_renewing(renewal.name)) return true;
+  if (!orders_ && local_authority_->fails_for(renewal.name)) return false;
   renewal.give_up_at = earlier(renewal.give_up_at, loop_.now() + kDeliveryMost);
   const bool is_delivered = served_copy(row.host) != renewal.old_copy && handshakes_.verdict(row.host) != nullptr;
   return row.order_error.empty() && !is_delivered && loop_.now() < renewal.give_up_at;

@@ -228,6 +228,10 @@ bool LocalAuthority::is_renewing(std::string_view host) const {
   return impl_->renewals.contains(std::string(host)) || impl_->leaves.is_renewing(host);
 }
 
+bool LocalAuthority::fails_for(std::string_view host) const {
+  return !impl_->fault.empty() && (impl_->leaves.has_failed(host) || !impl_->leaves.has_failures());
+}
+
 const std::string& LocalAuthority::fault() const { return impl_->fault; }
 
 void LocalAuthority::close() {

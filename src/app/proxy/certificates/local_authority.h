@@ -39,6 +39,8 @@ class LocalAuthority {
   void renew(const std::string& host);
   /// Returns true from renew() until the new certificate has been written, or the attempt has failed.
   [[nodiscard]] bool is_renewing(std::string_view host) const;
+  /// Returns true if fault() concerns this host, and not just the certificates of others.
+  [[nodiscard]] bool fails_for(std::string_view host) const;
   /// Returns why no certificate can be issued, or an empty string.
   [[nodiscard]] const std::string& fault() const;
   void close();

@@ -9,22 +9,34 @@ import shutil
 import signal
 import socket
 import subprocess
+import time
 
 from rig import SHOAL, accepts_tcp, check, free_port, hold_true, own_network, own_tmpfs, released, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import said
-from rig.proxy.authorities import Authority
+from rig.proxy.authorities import Authority, Pebble
 from rig.proxy.client import Client, RoutedLoad
+from rig.proxy.ordering import OrderingProxy
 from rig.proxy.proxy import Proxy, routed_task, serving_task
 from rig.proxy.restarts import start_beside
 from rig.proxy.surroundings import APP, GOOD, Site
 from rig.unit_reload import rewrite
 
 
-def site_on_own_disk(scene):
+def own_disk(scene):
     os.mkdir(scene.path("proxy.state"))
     own_tmpfs(scene.path("proxy.state"), "-o", "size=1m")
+
+
+def site_on_own_disk(scene):
+    own_disk(scene)
     return Site(scene)
+
+
+def fill_disk(filler):
+    with contextlib.suppress(OSError), filler.open("ab", buffering=0) as f:
+        while f.write(bytes(4096)):
+            pass
 
 
 @test(seconds=240)
@@ -108,9 +120,7 @@ def test_on_a_full_disk_haproxy_starts_from_its_last_files(scene):
 
     def fill():
         (site.dir / "haproxy.cfg.last").unlink(missing_ok=True)
-        with contextlib.suppress(OSError), filler.open("ab", buffering=0) as f:
-            while f.write(bytes(4096)):
-                pass
+        fill_disk(filler)
 
     wait_until(lambda: b"server shoal-" in (site.dir / "haproxy.cfg").read_bytes(), 30, "the saved server")
     fill()
@@ -298,3 +308,26 @@ def test_a_full_disk_never_brings_back_lines_that_are_older_than_those_that_have
     site.write_lines({"backend": "http-request typo"})
     site.boot()
     check(site.lines_in_force() == "new", "the older lines are back")
+
+
+def check_renewal_on_full_disk(proxy, host, says):
+    wait_until(lambda: " valid " in proxy.command("certificates"), 60, "the first certificate", every=0.5)
+    fill_disk(pathlib.Path(proxy.dir, "filler"))
+    began = time.monotonic()
+    code, out, errors = said("certificates", "--renew", host, "--control-socket", proxy.control_socket)
+    check(code == 1 and says in out + errors, f"the renewal has ended with {code}: {out}{errors}")
+    check(time.monotonic() - began < 10, "the command has waited for a renewal that cannot come")
+    doctor.wait_for(proxy, "No space left")
+
+
+@test(seconds=180)
+def test_a_renewal_by_acme_fails_at_once_on_a_full_disk(scene):
+    own_disk(scene)
+    check_renewal_on_full_disk(OrderingProxy(scene, Pebble(scene), [APP]), APP, "No space left")
+
+
+@test(seconds=180)
+def test_a_renewal_by_the_local_authority_fails_at_once_on_a_full_disk(scene):
+    own_disk(scene)
+    proxy = Proxy(scene, https=True, more={"proxy": {"ca": "local", "routes": ["app.localhost web"]}})
+    check_renewal_on_full_disk(proxy, "app.localhost", "shoal doctor")
