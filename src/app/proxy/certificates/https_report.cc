@@ -117,6 +117,12 @@ void HttpsReport::find_in_settings(std::vector<admin::Finding>& out) const {
                    "let the proxy's user read and write ca in proxy.dir, and check that the disk has room",
                    admin::kError});
   }
+  // The handshakes trust the present root, so they cannot show this.
+  if (parts_.local_authority != nullptr && parts_.local_authority->has_new_key()) {
+    out.push_back({"proxy.ca", "the local authority has a new key, because root.key was lost, damaged or replaced",
+                   "clients that trust only the previous root refuse every certificate",
+                   "install ca/root.crt from proxy.dir in each client again, then send SIGHUP to end this warning"});
+  }
   if (const std::string& fault = parts_.handshakes.roots_fault(); !fault.empty() && !config_.proxy.roots_file.empty()) {
     out.push_back({"proxy.roots_file", fault, "certificates from its CAs count as untrusted",
                    "name a PEM file that the proxy's user can read"});

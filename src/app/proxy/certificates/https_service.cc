@@ -79,7 +79,9 @@ void HttpsService::on_hangup() {
   store_.reread();
   handshakes_.refresh([] {});  // proxy.roots_file may have changed.
   if (orders_) orders_->retry();
-  if (local_authority_) local_authority_->wake();
+  if (!local_authority_) return;
+  local_authority_->forget_new_key();
+  local_authority_->wake();
 }
 
 void HttpsService::close() {

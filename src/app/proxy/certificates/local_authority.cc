@@ -96,6 +96,7 @@ struct LocalAuthority::Impl {
     const bool is_key_made = change == RootChange::kKeyLost || change == RootChange::kKeyDamaged;
     // If the whole directory was deleted or replaced, only the name shows that there was an earlier key.
     if (is_key_made || (!former_name.empty() && former_name != root_name)) {
+      has_new_key = true;
       const std::string_view reason = is_key_made ? to_text(change) : "root.key was deleted or replaced";
       log.warn("the local authority has a new key; clients reject its certificates until they trust the new root",
                {{"file", file}, {"reason", reason}, {"fix", "install the file in each client again"}});
@@ -184,6 +185,7 @@ struct LocalAuthority::Impl {
   Instant list_at{};
   Instant announce_at{};
   bool has_written = false;  // Files have changed since the last call of on_issued.
+  bool has_new_key = false;
   bool is_batch_full = false;
   bool is_checking = false;  // The running round also looks for changed files.
   bool are_hosts_stale = true;
@@ -233,6 +235,10 @@ bool LocalAuthority::fails_for(std::string_view host) const {
 }
 
 const std::string& LocalAuthority::fault() const { return impl_->fault; }
+
+bool LocalAuthority::has_new_key() const { return impl_->has_new_key; }
+
+void LocalAuthority::forget_new_key() { impl_->has_new_key = false; }
 
 void LocalAuthority::close() {
   // A running round is left to finish, because killing it could leave a temporary file with a key behind.

@@ -43,6 +43,9 @@ class LocalAuthority {
   [[nodiscard]] bool fails_for(std::string_view host) const;
   /// Returns why no certificate can be issued, or an empty string.
   [[nodiscard]] const std::string& fault() const;
+  /// Returns true if the authority has replaced its key since the last call of forget_new_key().
+  [[nodiscard]] bool has_new_key() const;
+  void forget_new_key();
   void close();
 
  private:

@@ -3,12 +3,14 @@ import contextlib
 import os
 import pathlib
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
 import threading
 
 from rig import PYTHON, SHOAL, WORKER, Log, check, hold_true, keeping, own_run_directory, test, wait_until
+from rig.cli import doctor
 from rig.cli.browser import Browser
 from rig.proxy.client import Client
 from rig.proxy.proxy import Proxy, serving_task
@@ -155,6 +157,24 @@ def test_a_lost_or_damaged_key_is_replaced_but_an_unreadable_one_is_not(scene):
         proxy.log.wait_for(NEW_KEY, 20, since)
         proxy.trusting_client().wait_certificate(APP)
     check(pathlib.Path(scene.path("lost"), "root.key.damaged").read_bytes() == key[:100], "the damaged key is not kept")
+
+
+@test(seconds=90)
+def test_doctor_reports_a_new_key_of_the_local_authority_until_sighup(scene):
+    proxy = LocalProxy(scene)
+
+    def is_reported():
+        return any(NEW_KEY in finding["seen"] for finding in doctor.of(proxy))
+    check(not is_reported(), "the first key is reported")
+    for is_down in (False, True):
+        if is_down:
+            proxy.kill()
+        proxy.key.unlink()
+        if is_down:
+            proxy.start()
+        doctor.wait_for(proxy, NEW_KEY + ".*root.crt")
+        proxy.signal(signal.SIGHUP)
+        wait_until(lambda: not is_reported(), 20, "the end of the warning", every=0.2)
 
 
 @test()
