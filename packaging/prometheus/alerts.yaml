@@ -63,6 +63,14 @@ groups:
         annotations:
           summary: "More than 5% of requests to {{ $labels.backend }} fail at {{ $labels.instance }}"
           description: "`shoal servers {{ $labels.backend }}` shows each server's errors, and `shoal doctor` other causes."
+      # A client that gives up is no failure, so ShoalBackendErrors does not fire for an application that hangs.
+      - alert: ShoalServersHung
+        expr: shoal_servers_hung > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} servers of {{ $labels.backend }} accept requests but answer none"
+          description: "`shoal doctor` at {{ $labels.instance }} names them. Check what their workers wait for."
       - alert: ShoalServersFailing
         expr: shoal_servers_failing > 0
         for: 2m

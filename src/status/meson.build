@@ -23,6 +23,7 @@ status_sources = files(
   'shares/share_status.cc',
   'sidecar/backend_labels.cc',
   'sidecar/dropped_logs.cc',
+  'sidecar/hung_servers.cc',
   'sidecar/sidecar_findings.cc',
   'sidecar/sidecar_log.cc',
   'sidecar/sidecar_metrics.cc',

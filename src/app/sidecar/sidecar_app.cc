@@ -25,6 +25,7 @@
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
 #include "app/sidecar/failure_notifier.h"
+#include "app/sidecar/hang_probes.h"
 #include "app/sidecar/haproxy_fate.h"
 #include "app/sidecar/member_words.h"
 #include "app/sidecar/own_tags.h"
@@ -195,6 +196,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     silence_ = std::make_unique<SilenceMonitor>(loop_, log_, *sidecar_, lifelines_, [this] {
       drive([this](Instant now) { sidecar_->on_silent_hosts_changed(now, *out_); });
     });
+    hangs_ = std::make_unique<HangProbes>(loop_, *core_, view_.hung_servers());
     if (core_options.publishes_traffic) {
       cloudwatch_ = std::make_unique<CloudWatchPublisher>(loop_, config_.metrics, log_, process_log_.sink(), *sidecar_,
                                                           [this] { read_meters(); });
@@ -513,6 +515,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       holders_->poll(gossip_.trust()->ledger().revocations(), core_->has_read_all_tables());
     }
     silence_->poll();
+    hangs_->poll();
     view_.count_dropped_logs(loop_.now(), log_);
     if (failures_ != nullptr) failures_->poll();
     if (!config_writer_.servers().empty() && !std::exchange(file_told_, true)) {
@@ -681,6 +684,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::ConnectProbes probes_;
   reactor::HangUps lifelines_;
   std::unique_ptr<SilenceMonitor> silence_;          // From `start` on.
+  std::unique_ptr<HangProbes> hangs_;                // From `start` on.
   std::unique_ptr<FailureNotifier> failures_;            // From `start` until the end of the stop.
   std::unique_ptr<sidecar::TokenHolders> holders_;   // From `start` on, if tokens are checked.
   std::unique_ptr<CloudWatchPublisher> cloudwatch_;  // From `start` on, if there is a namespace.

@@ -144,6 +144,7 @@ void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>
   if (core_ == nullptr) return;
   for (const admin::Blocker& blocker : blockers()) out.push_back(finding_of(blocker));
   status::find_in_sidecar(*core_, config_.haproxy, now, reactor::wall_clock_ms(), out);
+  hung_servers_.find_trouble(*core_, out);
   for (const admin::BackendShares& backend : shares(now, {})) status::add_share_findings(backend, out);
   status::find_pending_tags(*core_, tags_, out);
   configs_.add_findings(out);
@@ -159,7 +160,7 @@ void SidecarView::measure(Instant now, admin::Exposition& out) const {
   if (core_ == nullptr) return;
   measure_blockers(out, admin::kCausesOfSidecar, blockers());
   const admin::RouteList all = routes();
-  status::measure_sidecar(out, *core_, config_.haproxy, all, labels_, now,
+  status::measure_sidecar(out, *core_, config_.haproxy, all, hung_servers_, labels_, now,
                           std::chrono::milliseconds(reactor::wall_clock_ms()));
   dropped_logs_.measure(out);
   if (!config_.haproxy.command.empty()) haproxy_log_output(config_, *core_).measure(out);

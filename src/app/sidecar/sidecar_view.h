@@ -22,6 +22,7 @@
 #include "sidecar/core.h"
 #include "sidecar/stop.h"
 #include "status/sidecar/dropped_logs.h"
+#include "status/sidecar/hung_servers.h"
 #include "status/sidecar/sidecar_metrics.h"
 #include "status/sidecar/sidecar_summary.h"
 
@@ -55,6 +56,7 @@ class SidecarView final : public RoleView {
   void set_state_file(const PoolFile* file) { state_file_ = file; }
   /// Call this after each iteration of the event loop, once there is a core.
   void count_dropped_logs(Instant now, Log& log);
+  [[nodiscard]] status::HungServers& hung_servers() { return hung_servers_; }
   /// REQUIRES: the core exists. `loop` must outlive this object.
   void handle_requests(admin::ApiDispatcher& api, const reactor::Loop& loop) const;
   /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
@@ -109,6 +111,7 @@ class SidecarView final : public RoleView {
   std::function<void()> count_requests_;
   std::function<void()> recheck_;
   status::DroppedLogs dropped_logs_;
+  status::HungServers hung_servers_;
   mutable status::LabelsByHaproxy labels_;  // Each scrape continues the series of the last one.
   std::uint32_t shown_ = UINT32_MAX;
   FixedString<160> line_;

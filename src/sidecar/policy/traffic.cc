@@ -54,6 +54,8 @@ Tally RecentTally::at(Instant now) const {
 void ServerTraffic::on_added(Instant now) {
   on_process_replaced();
   read_at_ = now;
+  owed_ = 0;
+  mute_since_ = kNever;
 }
 
 void ServerTraffic::on_process_replaced() {
@@ -88,6 +90,8 @@ void ServerTraffic::on_counters(Instant now, const haproxy::CountRow& row) {
 void ServerTraffic::note_answers(Instant now, std::uint32_t started, bool has_answered) {
   if (has_answered) answered_at_ = now;
   if (started > 0) started_at_ = now;
+  owed_ = has_answered || !is_http_ ? 0 : std::min(owed_ + started, kUnansweredMax);
+  mute_since_ = owed_ >= kUnansweredRequestsMin ? earlier(mute_since_, now) : kNever;
   // Keep the count of unanswered requests for 1 s even if nothing is in flight, because the clients of a hung server
   // may have given up and be about to retry.
   if (has_answered || now - started_at_ >= (in_flight_ == 0 ? 1s : kUnansweredCountFor)) return forget_unanswered();

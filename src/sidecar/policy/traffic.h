@@ -74,6 +74,11 @@ class ServerTraffic {
   [[nodiscard]] std::uint32_t unanswered() const { return unanswered_; }
   /// Returns when unanswered() became high enough to suggest a hang, or kNever if it is below that threshold.
   [[nodiscard]] Instant waiting_since() const { return waiting_since_; }
+  /// Returns since when the server has owed several HTTP responses without giving any, or kNever. Unlike
+  /// waiting_since(), this outlasts pauses between the requests, and reloads.
+  [[nodiscard]] Instant mute_since() const { return mute_since_; }
+  /// Returns the time of the last reading that showed a new request.
+  [[nodiscard]] Instant started_at() const { return started_at_; }
 
   /// Returns the number of requests that have no response yet, or of open connections in TCP mode.
   [[nodiscard]] std::uint64_t waiting() const { return is_http_ ? ledger_.waiting() : in_flight_; }
@@ -105,11 +110,13 @@ class ServerTraffic {
   Instant answered_at_ = kNever;
   Instant started_at_{};  // A reading last showed a new request at this time.
   Instant waiting_since_ = kNever;
+  Instant mute_since_ = kNever;
   Instant backlog_since_ = kNever;
   Instant busy_since_{};
   Instant recorded_at_{};  // The buckets were last updated at this time.
   std::uint32_t id_ = 0;   // This is HAProxy's id of the server, or 0 before the first reading.
   std::uint32_t unanswered_ = 0;
+  std::uint32_t owed_ = 0;  // Counts the HTTP requests since the last response.
   std::uint32_t response_ms_ = 0;
   std::array<std::uint32_t, 3> means_ms_{};  // The newest mean response time comes first.
   bool is_http_ = false;

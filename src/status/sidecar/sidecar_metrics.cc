@@ -48,6 +48,7 @@ struct Backend {
   std::array<std::uint64_t, kStateSeries.size()> servers{};
   std::uint64_t missing = 0;
   std::uint64_t failing = 0;
+  std::uint64_t hung = 0;
   BackendLabels::Counts counts{};
   std::uint64_t recent_requests = 0;
   std::uint64_t response_ms = 0;  // This is the total response time of the requests in `recent_requests`.
@@ -94,7 +95,7 @@ void update_labels(const sidecar::HaproxyInstance& instance, const WatchedBacken
 }
 
 Backends count_backends(const sidecar::Core& core, std::size_t proxy, const WatchedBackends& watched,
-                        const BackendLabels& labels, Instant now) {
+                        const BackendLabels& labels, const HungServers& hung, Instant now) {
   Backends out;
   for (const auto& [name, one] : watched) {
     const std::string_view label = labels.label_of(name);
@@ -107,6 +108,7 @@ Backends count_backends(const sidecar::Core& core, std::size_t proxy, const Watc
     Backend& backend = out[std::string(labels.label_of(server.pool))];
     count(server, condition_of(core, server, core.instance(proxy).requests().has_counts()), backend);
     count_traffic(now, *server.row, backend);
+    backend.hung += hung.is_hung(server) ? 1 : 0;
   });
   return out;
 }
@@ -128,7 +130,8 @@ void measure_routes_down(admin::Exposition& out, const WatchedBackends& watched,
 }  // namespace
 
 void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const config::Haproxy& haproxy,
-                     const admin::RouteList& routes, LabelsByHaproxy& labels, Instant now, Duration unix_time) {
+                     const admin::RouteList& routes, const HungServers& hung, LabelsByHaproxy& labels, Instant now,
+                     Duration unix_time) {
   const auto each = [&](auto&& visit) {
     for (std::size_t i = 0; i < core.proxies(); ++i) visit(i, std::string_view(haproxy.sockets[i].text));
   };
@@ -140,7 +143,7 @@ void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const co
     const WatchedBackends watched = watched_backends(core, i, routes);
     update_labels(core.instance(i), watched, labels[i]);
     // A disconnected HAProxy gets no series for its backends, because their state is unknown.
-    if (core.proxy_up(i)) backends[i] = count_backends(core, i, watched, labels[i], now);
+    if (core.proxy_up(i)) backends[i] = count_backends(core, i, watched, labels[i], hung, now);
     if (i == 0 && !haproxy.route_map.empty()) measure_routes_down(out, watched, labels[i]);
   }
   const auto each_watched = [&](auto&& visit) {
@@ -168,6 +171,10 @@ void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const co
   out.gauge("shoal_servers_failing", "Servers in rotation that fail at least 10% of their requests, or complete none.");
   each_backend([&](std::string_view socket, std::string_view name, const Backend& backend) {
     out.value({{"socket", socket}, {"backend", name}}, backend.failing);
+  });
+  out.gauge("shoal_servers_hung", "Servers in rotation that answer neither their clients nor a request from shoal.");
+  each_backend([&](std::string_view socket, std::string_view name, const Backend& backend) {
+    out.value({{"socket", socket}, {"backend", name}}, backend.hung);
   });
   for (std::size_t i = 0; i < BackendLabels::kCounters; ++i) {
     out.counter(kTrafficCounters[i][0], kTrafficCounters[i][1]);

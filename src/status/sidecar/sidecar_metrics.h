@@ -8,6 +8,7 @@
 #include "config/config.h"
 #include "sidecar/core.h"
 #include "status/sidecar/backend_labels.h"
+#include "status/sidecar/hung_servers.h"
 
 namespace shoal::status {
 
@@ -16,6 +17,7 @@ using LabelsByHaproxy = std::array<BackendLabels, sidecar::Options::kProxiesMax>
 /// `routes` is empty unless the sidecar keeps routes. The caller keeps `labels` from one call to the next. `unix_time`
 /// is `now` expressed as time since the Unix epoch.
 void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const config::Haproxy& haproxy,
-                     const admin::RouteList& routes, LabelsByHaproxy& labels, Instant now, Duration unix_time);
+                     const admin::RouteList& routes, const HungServers& hung, LabelsByHaproxy& labels, Instant now,
+                     Duration unix_time);
 
 }  // namespace shoal::status

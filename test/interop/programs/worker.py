@@ -6,12 +6,13 @@ happened to it.
               [--never-accept] [--accept-after SECONDS] [--notify] [--ignore-term] [--bind reuse|plain]
               [--status-file FILE] [--listen-elsewhere PORT] [--one-at-a-time] [--notify-after SECONDS]
               [--further N] [--further-after SECONDS] [--hang-file FILE] [--pause-after-first SECONDS]
-              [--bind-address ADDRESS] [--die-on-term]
+              [--bind-address ADDRESS] [--die-on-term] [--hold-file FILE]
 
 Answers every request with its name and process id. `/slow?ms=N` answers after N milliseconds, `/exit?status=N` exits
 with that status after the answer, `/status` has the status that stands in --status-file (200 without one),
 `/stream?ms=N&parts=M` sends that many chunks with so long a pause between them; a websocket gets its own frames back.
 `/held?by=FILE` writes its name into that file, and answers when the file is gone. `?echo` gets the request's head.
+While --hold-file exists, it reads requests and answers none.
 On SIGTERM it asks HAProxy first (--ask-on-term) whether it is still in its table, stops accepting, tells its websockets
 that it goes away, finishes what is in flight, and exits 0.
 
@@ -147,6 +148,8 @@ class Server:
         if headers.get("upgrade", "").lower() == "websocket":
             self.echo(connection, headers, rest)
             return b"", False
+        while self.options.hold_file and os.path.exists(self.options.hold_file):
+            time.sleep(0.05)
         path, _, arguments = target.partition("?")
         value = dict(a.partition("=")[::2] for a in arguments.split("&"))
         if path == "/stream":
@@ -268,6 +271,7 @@ def main():
     parser.add_argument("--further", type=int, default=0, metavar="N", help="serves on descriptors behind 3, too")
     parser.add_argument("--further-after", type=float, default=0, metavar="SECONDS")
     parser.add_argument("--hang-file", help="accepts nothing while this file exists")
+    parser.add_argument("--hold-file")
     parser.add_argument("--pause-after-first", type=float, default=0, metavar="SECONDS",
                         help="accepts one connection, which makes it ready, and then none for so long")
     options = parser.parse_args()

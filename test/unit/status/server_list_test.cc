@@ -39,7 +39,7 @@ struct TwoTasks : sidecar::Harness {
   [[nodiscard]] bool measures(const std::string& state, int servers) const {
     admin::Exposition out;
     LabelsByHaproxy backend_labels;
-    measure_sidecar(out, *core, settings, {}, backend_labels, now, {});
+    measure_sidecar(out, *core, settings, {}, {}, backend_labels, now, {});
     const std::string labels = R"({socket="s",backend="shoal",state=")" + state + "\"} ";
     return out.text().find("shoal_servers" + labels + std::to_string(servers) + "\n") != std::string::npos;
   }

@@ -10,10 +10,12 @@ import socket
 import subprocess
 
 from rig import POOL, PROGRAMS, PYTHON, WORKER, check, etcd, free_port, merged, own_network, test, wait_until
+from rig.cli import doctor
 from rig.cli.http_port import http, with_http
 from rig.cli.prometheus import Prometheus, shipped_rules
 from rig.clients import Traffic
 from rig.proxy.authorities import Pebble
+from rig.proxy.client import Websocket
 from rig.proxy.proxy import Proxy, routed_task, serving_task
 from rig.workers import EJECT, FailingBackend, write_status
 
@@ -105,6 +107,38 @@ def test_an_alert_fires_for_a_held_route_if_its_task_is_unready_but_not_if_only_
     check(proxy.client.who("silent.test") == "silent-1", "the held route does not serve")
     write_status(scene, 200)
     prometheus.wait_ended("ShoalRoutesDown")
+
+
+@test(seconds=300)
+def test_an_alert_fires_for_a_hung_worker_but_not_for_long_polls_websockets_or_quiet(scene):
+    proxy, hang = Proxy(scene), pathlib.Path(scene.path("hang"))
+    for name in ("shop", "polls", "chat", "quiet"):
+        serving_task(scene, proxy, f"{name}-1", f"{name}.test", backend=name,
+                     worker=["--hold-file", str(hang)] if name == "shop" else [])
+        check(proxy.client.who(f"{name}.test") == f"{name}-1", f"{name} is not served")
+    prometheus = Prometheus(scene, proxy)
+    hang.touch()
+    with contextlib.ExitStack() as connections:
+        def send(host):
+            connection = connections.enter_context(contextlib.closing(proxy.client.connect(host)))
+            connection.request("GET", "/slow?ms=200000")
+            return connection
+
+        # In HAProxy's counters, `shop` and `polls` look alike: some clients wait, and others give up.
+        for _ in range(8):
+            connections.callback(Websocket(proxy.client, "chat.test").close)
+            send("polls.test")
+            impatient = [send("polls.test"), send("shop.test")]
+            prometheus.hold_quiet(2)
+            for connection in impatient:
+                connection.close()
+        prometheus.wait_firing("ShoalServersHung", backend="shop", severity="critical")
+        prometheus.hold_firing("ShoalServersHung", 8, backend="shop")
+        check({one["backend"] for one in prometheus.firing("ShoalServersHung")} == {"shop"}, prometheus.firing())
+        _, others = doctor.wait_for(proxy, "backend shop shop-1 hangs")
+        check(not [one for one in others if "hang" in one["seen"]], others)
+        hang.unlink()
+        prometheus.wait_ended("ShoalServersHung", 30)
 
 
 @test(seconds=300)
