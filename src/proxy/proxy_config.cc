@@ -239,7 +239,7 @@ class ConfigText : private ConfigLines {
     section({"# The retries, the hold and the hand-over are explained in docs/haproxy.md.\n",
              "defaults shoal_service from shoal_common"});
     lines({"balance roundrobin", "http-reuse safe"});
-    if (budget_.bytes > 0) write_admission_rules(free_sticky_counter(), *this);
+    if (budget_.bytes > 0) write_admission_rules(budget_, free_sticky_counter(), *this);
     write_retries();
     lines({".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
     if (user_mentions("timeout")) line({"http-request set-timeout server 1h if ", kIsGrpc});

@@ -1,6 +1,7 @@
 #include "proxy/memory/admission.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/words.h"
 #include "haproxy/words.h"
@@ -28,14 +29,13 @@ constexpr std::string_view kNoteRefusal =
 
 std::string is_busy() { return "{ be_conn gt " + std::to_string(kFreeRequests) + " }"; }
 
-/// Writes the rule that refuses the requests with `methods` if the load exceeds the base by `rooms` times the room.
-void write_request_limit(std::string_view methods, int rooms, ConfigLines& out) {
+/// Writes the rule that refuses the requests that match `kind` if the load exceeds the base by more than the amount
+/// that the converters `plus_room` add.
+void write_request_limit(std::string_view kind, std::string_view plus_room, ConfigLines& out) {
   // The rule subtracts the load from the limit, because HAProxy 2.6 reports an overflow if it adds negative numbers.
-  std::string plus_room;
-  for (int i = 0; i < rooms; ++i) plus_room += ",add(proc.shoal_room)";
   // The sidecar cannot update an old process, which gets only a last request on each connection anyway.
   out.line({"http-request return status 503 default-errorfiles if ", is_busy(), " { be_conn,neg", plus_room, " lt 0 } ",
-            methods, "!{ stopping } { be_name,table_conn_cur(shoal_load),mul(", std::to_string(kStreamsPerRequest - 1),
+            kind, "!{ stopping } { be_name,table_conn_cur(shoal_load),mul(", std::to_string(kStreamsPerRequest - 1),
             "),div(", std::to_string(kStreamsPerRequest), ")", plus_room, ",set-var(txn.shoal_limit) -m found }",
             " { be_name,table_gpt0(shoal_load),add(txn.shoal_limit),set-var(txn.shoal_limit) -m found }",
             " { be_conn,sub(txn.shoal_limit) gt 0 } ", kNoteRefusal});
@@ -50,11 +50,13 @@ void write_response_limit(std::string_view counter, ConfigLines& out) {
              track + "be_name table shoal_load if " + is_busy() + " { res.hdr(content-type) -m beg text/event-stream }",
              ".endif"});
   out.line({track, large, " table shoal_load if ", is_busy(), " ", kIsLarge});
-  // Only a GET is refused here, because a client could take a 503 to mean that its request has had no effect.
-  out.line({"http-response return status 503 default-errorfiles if ", is_busy(),
-            " { be_conn,sub(proc.shoal_room) gt 0 } { method GET } ", kIsLarge, " { ", large,
-            ",table_gpt0(shoal_load),add(proc.shoal_room),set-var(txn.shoal_limit) -m found } { ", large,
-            ",table_conn_cur(shoal_load),sub(txn.shoal_limit) gt 0 } ", kNoteRefusal});
+  // A client could take a 503 to mean that its request has had no effect, so only a GET gets that status.
+  for (const auto& [status, method] : {std::pair{"503", "{ method GET }"}, std::pair{"502", "!{ method GET HEAD }"}}) {
+    out.line({"http-response return status ", status, " default-errorfiles if ", is_busy(),
+              " { be_conn,sub(proc.shoal_room) gt 0 } ", method, " ", kIsLarge, " { ", large,
+              ",table_gpt0(shoal_load),add(proc.shoal_room),set-var(txn.shoal_limit) -m found } { ", large,
+              ",table_conn_cur(shoal_load),sub(txn.shoal_limit) gt 0 } ", kNoteRefusal});
+  }
 }
 
 std::uint64_t table_field(std::string_view row, std::string_view key) {
@@ -83,11 +85,12 @@ void write_memory_limits(const MemoryBudget& budget, ConfigLines& out) {
   out.line({"mworker-max-reloads 1000000   # shoal ends old processes, and only when memory is short."});
 }
 
-void write_admission_rules(std::string_view counter, ConfigLines& out) {
+void write_admission_rules(const MemoryBudget& budget, std::string_view counter, ConfigLines& out) {
   out.line({"# A backend gets no more requests than fit into memory. shoal updates gpt0 and proc.shoal_room."});
-  if (counter.empty()) return write_request_limit("", 1, out);
-  write_request_limit("!METH_GET ", 1, out);
-  write_request_limit("METH_GET ", 2, out);
+  const std::string plus_room = ",add(proc.shoal_room)";
+  if (counter.empty()) return write_request_limit("", plus_room, out);
+  write_request_limit("!METH_GET !{ req.hdr(content-length),add(0) le 65536 } ", plus_room, out);
+  write_request_limit("", plus_room + plus_room + ",add(" + std::to_string(2 * budget.room(budget.bytes)) + ")", out);
   write_response_limit(counter, out);
 }
 
@@ -130,19 +133,31 @@ std::string_view refusing_backend(std::string_view refusal) {
 
 std::vector<std::string> Admission::step(Instant now, const MemoryBudget& budget, std::uint64_t used_bytes,
                                          const BackendLoads& loads) {
-  readings_.push_back({now, loads});
+  readings_.push_back({now, used_bytes, loads});
   while (readings_.size() > 1 && now - readings_[1].at >= kSettleTime) readings_.pop_front();
   std::vector<std::string> commands;
+  // The bases stay as they are while memory is short.
+  if (used_bytes < budget.short_bytes()) {
+    std::uint64_t all_new = 0;
+    for (const auto& [name, load] : loads) {
+      if (!name.ends_with(kLarge)) all_new += ordinary_requests(load) - settled_requests(now, name);
+    }
+    // The memory that new requests have taken so far has lowered the room, so they must not count against it in full.
+    const std::uint64_t growth = used_bytes - std::min(used_bytes, readings_.front().used_bytes);
+    const std::uint64_t paid = std::min(growth / budget.request_bytes(), all_new);
+    for (const auto& [name, load] : loads) {
+      const std::uint64_t settled = settled_requests(now, name);
+      const std::uint64_t share = paid == 0 ? 0 : paid * std::min(ordinary_requests(load) - settled, all_new) / all_new;
+      if (const std::uint64_t base = settled + share + weight_of_streams(load); base != load.base) {
+        commands.push_back("set table shoal_load key " + name + " data.gpt0 " + std::to_string(base));
+      }
+    }
+  }
   // HAProxy 3.4 leaks 32 bytes for each `set var`, so small changes are not sent.
   if (const std::uint64_t room = budget.room(used_bytes); room > room_ + room_ / 16 || room < room_ - room_ / 16) {
     room_ = room;
-    commands = {"experimental-mode on", "set var proc.shoal_room int(" + std::to_string(room) + ")"};
-  }
-  for (const auto& [name, load] : loads) {
-    const std::uint64_t base =
-        used_bytes >= budget.short_bytes() ? load.base : settled_requests(now, name) + weight_of_streams(load);
-    if (base != load.base)
-      commands.push_back("set table shoal_load key " + name + " data.gpt0 " + std::to_string(base));
+    commands.emplace_back("experimental-mode on");
+    commands.push_back("set var proc.shoal_room int(" + std::to_string(room) + ")");
   }
   return commands;
 }

@@ -7,8 +7,8 @@
 //   The sidecar stores it in a stick table. It stays as it is while memory is short.
 // - The room is the number of the most expensive requests that still fit (budget.h). The sidecar sets it in a variable.
 //
-// A GET is cheap until its response comes. It therefore gets twice the room, and is admitted a second time if its
-// response is large. The large responses of a backend have a load and a base of their own.
+// A request without a large body is cheap until its response comes. It therefore gets more than twice the room, and is
+// admitted a second time if its response is large. The large responses of a backend have their own load and base.
 //
 // For example, with a budget of 512 MB a backend can take a burst of 1,200 downloads. If their clients stall, the room
 // shrinks to 85, which stops that backend and lets the others go on. With cheap long polls, the room stays large, and
@@ -32,7 +32,7 @@ namespace shoal::proxy {
 void write_memory_limits(const MemoryBudget& budget, ConfigLines& out);
 /// Writes the rules for each service's backend. `counter` is a sticky counter that the user's lines leave free, such as
 /// "sc2". If it is empty, each request counts as one of the most expensive.
-void write_admission_rules(std::string_view counter, ConfigLines& out);
+void write_admission_rules(const MemoryBudget& budget, std::string_view counter, ConfigLines& out);
 void write_admission_table(ConfigLines& out);
 
 struct BackendLoad {
@@ -66,6 +66,7 @@ class Admission {
  private:
   struct Reading {
     Instant at;
+    std::uint64_t used_bytes = 0;
     BackendLoads loads;
   };
   [[nodiscard]] std::uint64_t settled_requests(Instant now, std::string_view backend) const;

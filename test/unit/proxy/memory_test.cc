@@ -86,12 +86,22 @@ TEST_CASE("the loads come from the backends' rows and from the stick table") {
 TEST_CASE("a base rises once requests have lasted, at once for websockets, and not while memory is short") {
   Admission admission;
   CHECK(step_at(admission, 0s, 100, {{"web", {500, 0, 0}}}).back().starts_with("set var proc.shoal_room"));
-  CHECK(step_at(admission, 2s, 101, {{"web", {900, 0, 0}}}).empty());
-  CHECK(step_at(admission, 3s, 101, {{"web", {900, 0, 0}}}) == Texts{"set table shoal_load key web data.gpt0 500"});
-  CHECK(step_at(admission, 4s, 101, {{"web", {2500, 1600, 500}}}) ==
+  CHECK(step_at(admission, 2s, 100, {{"web", {900, 0, 0}}}).empty());
+  CHECK(step_at(admission, 3s, 100, {{"web", {900, 0, 0}}}) == Texts{"set table shoal_load key web data.gpt0 500"});
+  CHECK(step_at(admission, 4s, 100, {{"web", {2500, 1600, 500}}}) ==
         Texts{"set table shoal_load key web data.gpt0 600"});
   CHECK(step_at(admission, 9s, 400, {{"web", {900, 0, 600}}, {"api", {60, 0, 0}}}) ==
         Texts{"experimental-mode on", "set var proc.shoal_room int(87)"});
+}
+
+TEST_CASE("new requests do not count against the room that they have lowered themselves") {
+  Admission admission;
+  static_cast<void>(step_at(admission, 0s, 100, {}));
+  // 60 MB are the cost of 202 of the most expensive requests.
+  CHECK(step_at(admission, 1s, 160, {{"api", {100, 0, 0}}, {"web", {300, 0, 0}}, {"web/large", {200, 0, 0}}}) ==
+        Texts{"set table shoal_load key api data.gpt0 50", "set table shoal_load key web data.gpt0 151",
+              "set table shoal_load key web/large data.gpt0 101", "experimental-mode on",
+              "set var proc.shoal_room int(841)"});
 }
 
 TEST_CASE("a refusal names its backend") {

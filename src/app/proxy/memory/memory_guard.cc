@@ -128,7 +128,7 @@ void MemoryGuard::end_old_processes() {
     }
     processes_.end(i);
   }
-  note("", "the proxy has ended old HAProxy processes", "their websockets and long requests were closed");
+  note("", "the proxy has ended old HAProxy processes", "their websockets and long requests were closed", kMoreMemory);
 }
 
 void MemoryGuard::ask(std::vector<std::string> commands, Step next) {
@@ -155,7 +155,7 @@ void MemoryGuard::restart_haproxy() {
   const ProxyProcesses::Process& current = processes_.current();
   log_.error("HAProxy has run out of memory and answers nobody, so it is restarted",
              {{"pid", current.pid}, {"reason", usage_text()}, {"fix", kMoreMemory}});
-  note("", "the proxy has restarted HAProxy, which had no memory left", "all connections were closed");
+  note("", "the proxy has restarted HAProxy, which had no memory left", "all connections were closed", kMoreMemory);
   static_cast<void>(reactor::signal_process(current.pid, SIGKILL));
 }
 
@@ -182,9 +182,12 @@ void MemoryGuard::on_refusal(std::string_view backend) {
   if (backend.empty()) return;
   steered_.refuses_until = loop_.now() + kRefusalLasts;
   const std::string name(backend);
-  if (note(name, "the backend " + name + " has as many requests as fit into memory", "further ones get 503")) {
+  // The backend's requests are not to blame if the proxy's processes have left little room for them.
+  const bool are_requests_costly = steered_.pool_bytes > used_bytes() / 4;
+  const std::string_view fix = are_requests_costly ? kFasterRequests : kMoreMemory;
+  if (note(name, "the backend " + name + " has as many requests as fit into memory", "further ones get 503", fix)) {
     log_.warn("a backend has as many requests as fit into memory, so further ones get 503",
-              {{"backend", name}, {"reason", usage_text()}, {"fix", kFasterRequests}});
+              {{"backend", name}, {"reason", usage_text()}, {"fix", fix}});
   }
 }
 
@@ -203,7 +206,7 @@ void MemoryGuard::send_limits(const proxy::BackendLoads& loads, std::string_view
     const std::uint64_t limit = must_hold ? std::max(steered_.connections, kConnectionsMin) : 0;
     commands.push_back("set maxconn global " + std::to_string(limit));
   }
-  if (must_hold && note("", "the proxy's memory is spent", "new connections wait")) {
+  if (must_hold && note("", "the proxy's memory is spent", "new connections wait", kMoreMemory)) {
     log_.warn("memory is spent, so new connections wait", {{"reason", usage_text()}, {"fix", kMoreMemory}});
   }
   if (const proxy::StalledTransfers stalled = proxy::transfers_to_end(sessions); !stalled.sessions.empty()) {
@@ -230,7 +233,7 @@ void MemoryGuard::report_ended_transfers(const std::string& backend) {
   const bool is_detour = backend.starts_with(route::kReservedPrefix);
   const std::string owner = is_detour ? "routes with compress or max_body" : "the backend " + backend;
   if (note(is_detour ? "" : backend, "the proxy has ended stalled transfers of " + owner,
-           "their clients got an incomplete response, or none")) {
+           "their clients got an incomplete response, or none", kFasterRequests)) {
     log_.warn("memory is nearly spent, so stalled transfers are ended",
               {{"of", owner}, {"reason", usage_text()}, {"fix", kFasterRequests}});
   }
@@ -248,7 +251,8 @@ std::string MemoryGuard::usage_text() const {
          (old_bytes == 0 ? "" : ", including " + proxy::mebibytes_text(old_bytes) + " in old HAProxy processes");
 }
 
-bool MemoryGuard::note(const std::string& backend, const std::string& seen, std::string_view impact) {
+bool MemoryGuard::note(const std::string& backend, const std::string& seen, std::string_view impact,
+                       std::string_view fix) {
   const Instant now = loop_.now();
   std::erase_if(troubles_, [now](const auto& one) { return now >= one.second.until; });
   const auto [found, is_new] = troubles_.try_emplace(seen);
@@ -257,7 +261,7 @@ bool MemoryGuard::note(const std::string& backend, const std::string& seen, std:
   trouble.finding = {.about = "proxy.memory_limit",
                      .seen = seen + ": " + usage_text(),
                      .matters = std::string(impact),
-                     .fix = std::string(backend.empty() ? kMoreMemory : kFasterRequests),
+                     .fix = std::string(fix),
                      .backend = backend};
   const bool is_due = is_new || now - trouble.logged_at >= kTroubleLasts;
   if (is_due) trouble.logged_at = now;

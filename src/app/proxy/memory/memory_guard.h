@@ -79,7 +79,7 @@ class MemoryGuard {
   [[nodiscard]] bool is_critical() const { return used_bytes() >= budget_.critical_bytes(); }
   [[nodiscard]] std::string usage_text() const;
   /// Records a finding for `shoal doctor`. Returns true if it is time to log it.
-  bool note(const std::string& backend, const std::string& seen, std::string_view impact);
+  bool note(const std::string& backend, const std::string& seen, std::string_view impact, std::string_view fix);
 
   reactor::Loop& loop_;
   const config::Config& config_;

@@ -45,8 +45,8 @@ class Site:
         with contextlib.suppress(OSError), self.crowd(tls=True) as crowd:
             return bool(crowd.connect())
 
-    def crowd(self, tls=False):
-        return Crowd(self.proxy.https_port if tls else self.proxy.http_port, CROWDED, tls)
+    def crowd(self, tls=False, method="GET"):
+        return Crowd(self.proxy.https_port if tls else self.proxy.http_port, CROWDED, tls, method)
 
     @contextlib.contextmanager
     def within_budget(self, load, linger=5):
@@ -90,9 +90,10 @@ class Site:
             if b"crowd_worker" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes():
                 os.kill(pid, number)
 
-    def fill(self, crowd, path, count):
+    def fill(self, crowd, path, count, headers=""):
         """Sends requests until `count` are open. Those that come before the proxy has raised the limit are refused."""
-        wait_until(lambda: crowd.get(50, path) or self.requests() >= count, 90, f"{count} open requests", every=0.2)
+        wait_until(lambda: crowd.get(50, path, headers) or self.requests() >= count, 90, f"{count} open requests",
+                   every=0.2)
 
     def fill_with_late_downloads(self, crowd):
         """Opens more downloads than fit into 256M once they stall. Since HAProxy 3.4, they need less memory."""
@@ -113,7 +114,7 @@ def check_stalled_downloads(site, count, headers=""):
     with site.crowd() as crowd:
         with site.within_budget(f"{count} stalled downloads"):
             crowd.get(count, "/download", headers)
-        check(site.requests() > site.limit_mib * 0.6, f"only {site.requests()} downloads were admitted")
+        check(site.requests() > site.limit_mib * 0.8, f"only {site.requests()} downloads were admitted")
         check(site.has_logged(IS_FULL), "the log does not mention the refusals")
         check("as many requests as fit" in str(site.proxy.get("/v1/findings")), "doctor does not learn of the refusals")
         wait_until(lambda: sample(site.proxy.metrics(), "shoal_requests_failed_total", backend="crowded")
@@ -121,6 +122,20 @@ def check_stalled_downloads(site, count, headers=""):
     # HAProxy may keep a quarter of the budget for its next requests.
     wait_until(lambda: resident_kib(site.proxy.haproxy_pid()) < site.limit_mib * 1024 / 4, 30, "the memory to return")
     check(site.proxy.client.who(CROWDED) == "crowd", "the service does not answer afterwards")
+
+
+def check_slow_answers(site, method, refusal):
+    def status_of(one):
+        with contextlib.suppress(OSError):
+            one.setblocking(False)
+            return one.recv(12)[9:]
+    with site.crowd(method=method) as crowd:
+        site.fill(crowd, "/slow", 1000, "Content-Length: 0\r\n")
+        with site.within_budget("slow answers"):
+            site.signal_worker(signal.SIGUSR2)
+        statuses = collections.Counter(map(status_of, crowd.sockets))
+        check(statuses[b"200"] > 50 and statuses[refusal] > 400, f"the clients get {statuses}")
+        check(not site.has_logged(RESTARTS), "HAProxy was restarted")
 
 
 def check_reloads(site, count):
@@ -164,13 +179,21 @@ def test_memory_stalled_downloads_on_a_route_with_compression(scene):
 
 @test(seconds=120)
 def test_memory_refuses_large_responses_that_come_after_a_long_wait(scene):
+    check_slow_answers(Site(scene, 256), "GET", b"503")
+
+
+@test(seconds=120)
+def test_memory_gives_502_if_it_drops_the_response_to_a_post(scene):
+    check_slow_answers(Site(scene, 256), "POST", b"502")
+
+
+@test(seconds=120)
+def test_memory_takes_a_burst_of_small_posts_beside_old_processes(scene):
     site = Site(scene, 256)
-    with site.crowd() as crowd:
-        site.fill(crowd, "/slow", 1000)
-        with site.within_budget("slow answers"):
-            site.signal_worker(signal.SIGUSR2)
-        check(50 < site.requests() < 500, f"{site.requests()} of the downloads go on")
-        check(not site.has_logged(RESTARTS), "HAProxy was restarted")
+    with site.crowd() as websockets, site.crowd(method="POST") as crowd:
+        site.reload_with_websockets(websockets, 10)
+        crowd.get(150, "/poll", "Content-Length: 0\r\n")
+        wait_until(lambda: site.requests() == 150, 10, "150 open requests")
 
 
 @test(seconds=120)

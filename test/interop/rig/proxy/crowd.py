@@ -22,9 +22,9 @@ UPLOAD_BYTES_PER_SECOND = 125_000_000  # All uploads together fill a link of 1 G
 class Crowd:
     """Opens connections as fast as it can, and keeps them until the end of the `with` block."""
 
-    def __init__(self, port, host, tls=False):
+    def __init__(self, port, host, tls=False, method="GET"):
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-        self.port, self.host, self.tls, self.sockets = port, host, tls, []
+        self.port, self.host, self.tls, self.method, self.sockets = port, host, tls, method, []
 
     def __enter__(self):
         return self
@@ -61,7 +61,7 @@ class Crowd:
         with poller:
             for _ in range(count):
                 one = self.connect()
-                one.sendall(f"GET {path} HTTP/1.1\r\nHost: {self.host}\r\n{headers}\r\n".encode())
+                one.sendall(f"{self.method} {path} HTTP/1.1\r\nHost: {self.host}\r\n{headers}\r\n".encode())
                 if self.tls:
                     continue
                 waiting[one.fileno()] = one
