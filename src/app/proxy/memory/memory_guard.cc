@@ -84,8 +84,8 @@ void MemoryGuard::begin_round() {
   const Duration processor_time = reactor::processor_time_of(processes_.current().pid);
   const bool is_idle = processor_time - steered_.asked_processor_time < kIdleProcessorTime &&
                        used / proxy::kMebibyte == steered_.asked_used_bytes / proxy::kMebibyte;
-  const bool needs_care =
-      is_urgent || steered_.has_loads || steered_.holds_connections || steered_.silent_since != kNever;
+  const bool needs_care = is_urgent || steered_.has_loads || steered_.is_at_maxconn || steered_.holds_connections ||
+                          steered_.silent_since != kNever;
   if ((is_idle && !needs_care) || session_.is_busy()) return;
   steered_.asked_processor_time = processor_time;
   steered_.asked_used_bytes = used;
@@ -171,11 +171,24 @@ void MemoryGuard::on_info(const std::vector<std::string>& replies) {
   const bool is_first = !std::exchange(steered_.has_answered, true);
   // An earlier sidecar may have left its limits in this process.
   if (is_first) steered_.holds_connections = info_number(info, "Maxconn") < info_number(info, "Hard_maxconn");
+  check_connections(info_number(info, "Maxconn"));
   const bool has_few_requests = steered_.tasks < budget_.room(used_bytes()) / 2;
   if (has_few_requests && !is_first && !steered_.has_loads && !is_critical()) return send_limits({}, {});
   std::vector<std::string> questions = {std::string(proxy::kShowBackends), std::string(proxy::kShowBases)};
   if (is_critical() && may_end_ && processes_.old().empty()) questions.emplace_back("show sess");
   ask(std::move(questions), &MemoryGuard::on_loads);
+}
+
+void MemoryGuard::check_connections(std::uint64_t limit) {
+  steered_.is_at_maxconn = !steered_.holds_connections && steered_.connections >= limit;
+  if (!steered_.is_at_maxconn) return;
+  constexpr std::string_view kFix = "raise the limit on open files, or `maxconn` if proxy.lines sets it";
+  if (record("maxconn", {.about = "maxconn",
+                         .seen = "HAProxy has reached its limit of " + std::to_string(limit) + " connections",
+                         .matters = "new clients of all services wait",
+                         .fix = std::string(kFix)})) {
+    log_.warn("HAProxy has reached its limit of connections, so new ones wait", {{"maxconn", limit}, {"fix", kFix}});
+  }
 }
 
 void MemoryGuard::on_refusal(std::string_view backend) {
@@ -253,16 +266,20 @@ std::string MemoryGuard::usage_text() const {
 
 bool MemoryGuard::note(const std::string& backend, const std::string& seen, std::string_view impact,
                        std::string_view fix) {
+  return record(seen, {.about = "proxy.memory_limit",
+                       .seen = seen + ": " + usage_text(),
+                       .matters = std::string(impact),
+                       .fix = std::string(fix),
+                       .backend = backend});
+}
+
+bool MemoryGuard::record(const std::string& key, admin::Finding finding) {
   const Instant now = loop_.now();
   std::erase_if(troubles_, [now](const auto& one) { return now >= one.second.until; });
-  const auto [found, is_new] = troubles_.try_emplace(seen);
+  const auto [found, is_new] = troubles_.try_emplace(key);
   Trouble& trouble = found->second;
   trouble.until = now + kTroubleLasts;
-  trouble.finding = {.about = "proxy.memory_limit",
-                     .seen = seen + ": " + usage_text(),
-                     .matters = std::string(impact),
-                     .fix = std::string(fix),
-                     .backend = backend};
+  trouble.finding = std::move(finding);
   const bool is_due = is_new || now - trouble.logged_at >= kTroubleLasts;
   if (is_due) trouble.logged_at = now;
   return is_due;

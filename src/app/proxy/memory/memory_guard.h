@@ -52,6 +52,7 @@ class MemoryGuard {
     bool has_loads = false;
     std::string refusal;  // This is the last reply to kShowRefusal.
     Instant refuses_until{};
+    bool is_at_maxconn = false;
     bool holds_connections = false;
     Instant holds_since{};
   };
@@ -70,6 +71,7 @@ class MemoryGuard {
   void on_silence(const Error& error);
   void restart_haproxy();
   void on_info(const std::vector<std::string>& replies);
+  void check_connections(std::uint64_t limit);
   void on_refusal(std::string_view backend);
   void on_loads(const std::vector<std::string>& replies);
   void send_limits(const proxy::BackendLoads& loads, std::string_view sessions);
@@ -78,7 +80,8 @@ class MemoryGuard {
   [[nodiscard]] std::uint64_t used_bytes() const;
   [[nodiscard]] bool is_critical() const { return used_bytes() >= budget_.critical_bytes(); }
   [[nodiscard]] std::string usage_text() const;
-  /// Records a finding for `shoal doctor`. Returns true if it is time to log it.
+  /// These two record a finding for `shoal doctor`, and return true if it is time to log it.
+  bool record(const std::string& key, admin::Finding finding);
   bool note(const std::string& backend, const std::string& seen, std::string_view impact, std::string_view fix);
 
   reactor::Loop& loop_;
@@ -94,7 +97,7 @@ class MemoryGuard {
   std::uint64_t last_used_bytes_ = 0;
   Instant trimmed_at_{};
   bool may_end_ = false;  // This is true if the round's measurement includes no memory that a trim would return.
-  std::map<std::string, Trouble> troubles_;  // The key is the finding's text.
+  std::map<std::string, Trouble> troubles_;
 };
 
 }  // namespace shoal::app

@@ -168,6 +168,16 @@ def test_memory_limit_is_checked_and_follows_a_reload(scene):
 
 
 @test(seconds=120)
+def test_doctor_reports_that_haproxy_is_at_its_limit_of_connections(scene):
+    site = Site(scene, 256)
+    site.proxy.change({"proxy": {"lines": {"global": "maxconn 100"}}})
+    wait_until(lambda: site.connections_max() == 100, 30, "the new limit")
+    with site.crowd() as crowd:
+        crowd.get(110, "/poll")
+        wait_until(lambda: "limit of 100 connections" in str(site.proxy.get("/v1/findings")), 60, "the finding")
+
+
+@test(seconds=120)
 def test_memory_stalled_downloads_leave_room_for_another_service(scene):
     check_stalled_downloads(Site(scene, 256), 1000)
 
