@@ -252,7 +252,7 @@ std::vector<std::string> port_problems(const config::Config& config, const First
   std::vector<std::string> out = {why_no_port(config.proxy.http, "--proxy-http"),
                                   why_no_port(config.proxy.https, "--proxy-https")};
   if (const std::string fault = first_start.port_fault(); !fault.empty()) {
-    out.push_back("proxy.lines: " + fault + "; make that address available, or change the line");
+    out.push_back("proxy.lines: " + fault + "; make it available, or change the line");
   }
   std::erase(out, "");
   return out;

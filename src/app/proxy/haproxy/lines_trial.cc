@@ -217,7 +217,8 @@ void LinesTrial::add_blockers(admin::Blockers& out) const {
   if (!choice_.good_fault.empty()) {
     add_blocker(out, admin::kCauseTemplate, files_.good_lines,
                 "HAProxy cannot load the last good proxy.lines: " + choice_.good_fault,
-                "HAProxy is not reloaded, so no new service gets a backend, and its next start may fail",
+                "HAProxy is not reloaded, so no new service gets a backend, no change to proxy.auth applies, and its "
+                "next start may fail",
                 kRestoreSurroundings, false);
   }
   for (const auto& [backend, reason] : choice_.closed) {

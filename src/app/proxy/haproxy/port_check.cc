@@ -86,9 +86,24 @@ haproxy::Configuration configuration_of(const config::Config& config, const prox
 
 }  // namespace
 
+std::string check_chroot(const config::Config& config, const proxy::Lines& lines) {
+  if (lines.empty()) return {};
+  const haproxy::Configuration configuration = configuration_of(config, {}, lines);
+  for (const haproxy::ConfigSection& section : configuration.sections()) {
+    for (const haproxy::ConfigLine& line : section.lines) {
+      if (!line.is_certain || !line.starts_with("chroot")) continue;
+      const std::string directory(line.word(1));
+      if (directory.starts_with('/') && !reactor::owner_of(directory + "/.")) {
+        return "the directory " + directory + " of `chroot` does not exist";
+      }
+    }
+  }
+  return {};
+}
+
 PortFaults check_ports(const config::Config& config, const proxy::Lines& lines, pid_t master) {
   const std::vector<proxy::Listener> listeners = proxy::listeners_of(configuration_of(config, {}, lines));
-  PortFaults out;
+  PortFaults out{.of_lines = check_chroot(config, lines)};
   for (auto one = listeners.begin(); one != listeners.end(); ++one) {
     std::string& fault = one->is_generated ? out.of_proxy : out.of_lines;
     if (!fault.empty()) continue;

@@ -15,11 +15,14 @@ namespace shoal::app {
 
 /// Each message names the first address that cannot be bound. It is empty if there is none, or if that is unknown.
 struct PortFaults {
-  std::string of_proxy;  // This concerns proxy.http and proxy.https.
-  std::string of_lines;
-  std::optional<proxy::Listener> listener;  // This is the one that `of_lines` names, unless the lines bind it twice.
+  std::string of_proxy{};                     // This concerns proxy.http and proxy.https.
+  std::string of_lines{};                     // This may also be the result of check_chroot().
+  std::optional<proxy::Listener> listener{};  // This is the one that `of_lines` names, unless the lines bind it twice.
 };
 
+/// Returns a message if the directory of a `chroot` line is missing. HAProxy 2.6 notices that only after its old
+/// process has stopped listening, and then exits with all its processes.
+[[nodiscard]] std::string check_chroot(const config::Config& config, const proxy::Lines& lines);
 /// `master` is the master process of the proxy's running HAProxy, which hands its ports to its successor, or else 0.
 [[nodiscard]] PortFaults check_ports(const config::Config& config, const proxy::Lines& lines, pid_t master);
 /// Takes the listener's address out of service in `lines` (proxy::park_listener()). Returns false and changes nothing

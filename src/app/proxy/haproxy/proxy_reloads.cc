@@ -236,7 +236,10 @@ void ProxyReloads::repair_if_gone() {
     return repair_timer_.at(look_for_lost_at_);
   }
   repair_at_ = earlier(repair_at_, loop_.now() + kFirstRepairWait);
-  if (loop_.now() >= repair_at_) {
+  // On a busy machine a review can take longer than the interval, and its lines would then never be written.
+  if (loop_.now() >= repair_at_ && (trial_.is_busy() || (written_mark_ != trial_.mark() && !written_mark_.empty()))) {
+    repair_at_ = loop_.now() + kFirstRepairWait;
+  } else if (loop_.now() >= repair_at_) {
     repair_at_ = loop_.now() + kRepairInterval;
     read_ = read_proxy_inputs(config_.proxy);
     start_alerts_ =
@@ -344,6 +347,12 @@ void ProxyReloads::reload_if_needed() {
       !writer_.template_fault().empty())
     return;
   if (!trial_.obstacle().empty()) return;  // LinesTrial asks for a reload when the obstacle is gone.
+  if (!check_chroot(config_, trial_.for_template()).empty()) {
+    // The review finds the obstacle. If the directory is back by then, the reload takes place.
+    trial_.review();
+    is_forced_ = true;
+    return;
+  }
   // The settings of a restarted shoal may have other ports than the HAProxy that it has adopted.
   port_fault_ = may_be_outdated() && haproxy_.is_up() ? check_ports(config_, {}, haproxy_.master()).of_proxy : "";
   if (!port_fault_.empty()) {
@@ -368,6 +377,7 @@ void ProxyReloads::reload_if_needed() {
 void ProxyReloads::compare() {
   compare_at_ = loop_.now() + kLostReloadCheck;
   timer_.at(compare_at_);
+  if (!read_.faults.empty()) reread_faulty_inputs();
   if (!core_.instance(0).has_read() || writer_.is_rereading() || !fault().empty()) return;
   const reactor::StallCheck stalls;
   const auto written_sec =
@@ -375,6 +385,21 @@ void ProxyReloads::compare() {
   if (stalls.has_met_one()) return;
   reload_.reloader().compare(loop_.now(), written_hash_, written_sec, has_all_backends());
   reload_.poll();
+}
+
+/// Takes a file into use that was missing or wrong, without waiting for SIGHUP.
+void ProxyReloads::reread_faulty_inputs() {
+  const reactor::StallCheck stalls;
+  ReadInputs read = read_proxy_inputs(config_.proxy);
+  // A new fault must not close a route that works, so the other inputs all have to be readable.
+  const auto is_readable = [&read](const auto& scheme) { return read.inputs.auth.contains(scheme.first); };
+  if (stalls.has_met_one() || read.faults.size() >= read_.faults.size() ||
+      !std::all_of(read_.inputs.auth.begin(), read_.inputs.auth.end(), is_readable)) {
+    return;
+  }
+  is_forced_ = is_forced_ || read.inputs != read_.inputs;
+  read_ = std::move(read);
+  timer_.at(loop_.now());
 }
 
 bool ProxyReloads::has_all_backends() const {
@@ -406,7 +431,7 @@ std::string_view ProxyReloads::file_fault() const {
 }
 
 void ProxyReloads::add_blockers(admin::Blockers& out) const {
-  constexpr std::string_view kNoNewService = "no new service gets a backend";
+  constexpr std::string_view kNoNewService = "no new service gets a backend, and no change to proxy.auth applies";
   if (!start_alerts_.empty() && haproxy_.is_gone()) {
     add_blocker(out, admin::kCauseHaproxy, files_.config, "HAProxy cannot start: " + start_alerts_,
                 "no request is served", "provide what HAProxy lacks, or correct proxy.lines and send SIGHUP", true)

@@ -108,6 +108,7 @@ class ProxyReloads {
   void on_written(const Result<void>& written);
   void reload_if_needed();
   void compare();
+  void reread_faulty_inputs();
   [[nodiscard]] bool has_all_backends() const;
   [[nodiscard]] bool has_other_default() const;
 

@@ -6,7 +6,8 @@ import signal
 import socket
 import subprocess
 
-from rig import accepts_tcp, check, free_port, hold_true, http_get, own_network, own_tmpfs, released, test, wait_until
+from rig import (accepts_tcp, check, free_port, hold_true, http_get, keeping, own_network, own_tmpfs, released, test,
+                 wait_until)
 from rig.cli import doctor
 from rig.cli.commands import said
 from rig.cli.http_port import sample
@@ -113,6 +114,7 @@ def test_lines_whose_needs_are_seen_to_be_missing_fall_back_without_a_failed_req
             ({"sections": exporter("127.0.0.1:81")}, "CAP_NET_BIND_SERVICE"),
             ({"sections": exporter(f":{site.proxy.http_port}")}, "is also bound in `frontend shoal_www`"),
             ({"backend": f"http-request deny if {{ src -f {scene.path('absent')} }}"}, "absent"),
+            ({"global": f"chroot {scene.path('absent')}"}, "of `chroot` does not exist"),
             ({"sections": "backend legacy\nserver old legacy.test:8080"}, "legacy.test")):
         check_falls_back(site, lines, reason)
 
@@ -120,8 +122,7 @@ def test_lines_whose_needs_are_seen_to_be_missing_fall_back_without_a_failed_req
 @test(seconds=400)
 def test_lines_that_fail_only_in_haproxy_fall_back_and_are_not_tried_again(scene):
     site = Site(scene)
-    for lines in ({"sections": exporter(f"unix@{scene.path('absent')}/socket")}, {"global": "maxconn 100000000"},
-                  {"global": f"chroot {scene.path('absent')}"}):
+    for lines in ({"sections": exporter(f"unix@{scene.path('absent')}/socket")}, {"global": "maxconn 100000000"}):
         check_falls_back(site, lines, "HAProxy", is_lossless=False)
         worker = site.proxy.haproxy_pid()
         os.kill(site.proxy.sidecar_pid, signal.SIGKILL)
@@ -278,3 +279,34 @@ def test_a_route_is_reported_as_down_while_its_backend_is_closed_or_its_users_ar
     site.proxy.signal(signal.SIGHUP)
     expect("shop.test", "shop", "served")
     expect("staff.test", 401, "served")
+
+
+@test(seconds=240)
+def test_a_reload_waits_while_the_directory_of_chroot_is_missing(scene):
+    os.mkdir(jail := scene.path("jail"))
+    site = Site(scene, {"global": f"chroot {jail}"}, start=False)
+    site.proxy.inside = keeping("sys_chroot")
+    site.start()
+    load = RoutedLoad([site.client], {APP: "web"}, threads=2)
+    os.rmdir(jail)
+    routed_task(scene, site.proxy, "new", "new.test")
+    doctor.wait_for(site.proxy, "of `chroot` does not exist")
+    # In a chroot, HAProxy cannot hand requests to its successor, so the load ends before the reload.
+    load.finish()
+    os.mkdir(jail)
+    site.wait_answer("new.test", "new")
+
+
+@test(seconds=120)
+def test_a_file_of_users_is_read_as_soon_as_it_is_back(scene):
+    users = pathlib.Path(scene.path("users"))
+    users.write_text(user_line("ann", "secret") + "\n", encoding="ascii")
+    site = Site(scene, more={"proxy.auth": {"staff": f"basic {users}"}})
+    serving_task(scene, site.proxy, "staff", "staff.test", route_option=["auth=staff"])
+    users.rename(scene.path("away"))
+    site.boot()
+    site.wait_answer(APP, "web")
+    site.client.expect({"staff.test": 503})
+    os.rename(scene.path("away"), users)
+    site.wait_answer("staff.test", 401, 30)
+    site.wait_no_finding("No such file")
