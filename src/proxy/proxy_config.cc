@@ -1,6 +1,7 @@
 #include "proxy/proxy_config.h"
 
 #include <algorithm>
+#include <array>
 #include <initializer_list>
 #include <utility>
 
@@ -114,6 +115,16 @@ std::string lines_of_backend(const Lines& lines, std::string_view name) {
   return std::string(shared).append(shared.empty() ? "" : "\n").append(own);
 }
 
+/// Returns the argument of the user's last global line with this keyword, or an empty string.
+std::string_view global_value(const Lines& lines, std::string_view keyword) {
+  std::string_view value;
+  for (std::string_view rest = lines_for(lines, "global"); !rest.empty();) {
+    std::string_view line = take_until(rest, '\n');
+    if (take_word(line) == keyword) value = take_word(line, " \t\r\"'#");
+  }
+  return value;
+}
+
 std::uint64_t own_buffer_bytes(const ConfigOptions& options) {
   return asks_auth_servers(options.inputs.auth) ? 77824 : 69632;
 }
@@ -157,8 +168,13 @@ class ConfigText : private ConfigLines {
 
   /// A request can use each counter for only one table, so ours must not be one of the user's.
   [[nodiscard]] std::string_view free_sticky_counter() const {
-    for (const std::string_view counter : {"sc2", "sc1", "sc0"}) {
-      if (!user_mentions(std::string("track-").append(counter))) return counter;
+    constexpr std::array<std::string_view, 3> kCounters = {"sc0", "sc1", "sc2"};
+    std::size_t count = kCounters.size();
+    if (std::size_t set = 0; haproxy::parse_number(global_value(lines_, "tune.stick-counters"), set)) {
+      count = std::min(count, set);
+    }
+    while (count > 0) {
+      if (!user_mentions(std::string("track-").append(kCounters.at(--count)))) return kCounters.at(count);
     }
     return {};
   }
@@ -560,11 +576,7 @@ std::map<std::string, std::string> side_files(const ConfigOptions& options) {
 
 MemoryBudget memory_budget(const ConfigOptions& options, const Lines& lines) {
   MemoryBudget budget{options.is_for_editing ? 0 : options.memory_bytes, own_buffer_bytes(options)};
-  for (std::string_view rest = lines_for(lines, "global"); !rest.empty();) {
-    std::string_view line = take_until(rest, '\n');
-    if (take_word(line) != "tune.bufsize") continue;
-    if (const auto bytes = route::bytes_of(take_word(line, " \t\r\"'#")); bytes > 0U) budget.buffer_bytes = *bytes;
-  }
+  if (const auto bytes = route::bytes_of(global_value(lines, "tune.bufsize")); bytes > 0U) budget.buffer_bytes = *bytes;
   return budget;
 }
 

@@ -62,6 +62,8 @@ TEST_CASE("the budget's lines respect the user's, and a copy for editing has non
   ConfigOptions options{.files = Files("/state"), .memory_bytes = kBudget.bytes};
   CHECK(contains(config_template(options, {}, {"web"}), "track-sc2 be_name"));
   CHECK(contains(config_template(options, {{"frontend", "http-request track-sc2 src"}}, {"web"}), "track-sc1 be_name"));
+  CHECK(contains(config_template(options, {{"global", "tune.stick-counters 1"}}, {"web"}), "track-sc0 be_name"));
+  CHECK_FALSE(contains(config_template(options, {{"global", "tune.stick-counters 0"}}, {"web"}), "track-sc"));
   CHECK(memory_budget(options, {{"global", "nbthread 1\n tune.bufsize 16k # small"}}).buffer_bytes == 16384);
   CHECK(memory_budget(options, {{"global", "tune.bufsize 0"}}).buffer_bytes == 69632);
   options.is_for_editing = true;
