@@ -113,8 +113,7 @@ bool may_connect_to(const haproxy::Configuration& config, std::uint16_t port) {
       if (is_computed || has_number(line.text(), number)) return true;
     }
   }
-  // The lines under a condition that shoal cannot resolve are unknown.
-  return !config.unresolved().empty();
+  return false;
 }
 
 bool park_listener(Lines& lines, const Listener& listener, const std::string& directory) {

@@ -22,7 +22,7 @@ struct Listener {
 [[nodiscard]] std::vector<Listener> listeners_of(const haproxy::Configuration& config);
 /// Returns true if the kernel lets only one of the two listen.
 [[nodiscard]] bool exclude_each_other(const Listener& one, const Listener& other);
-/// Returns true unless it is certain that no line makes HAProxy connect to this port, at whatever address.
+/// Returns true if a line may make HAProxy connect to this port, at whatever address. Variables must be resolved.
 [[nodiscard]] bool may_connect_to(const haproxy::Configuration& config, std::uint16_t port);
 /// Makes the listener bind a private Unix socket in `directory` instead of its address, so that HAProxy can start with
 /// all its lines although that address is not available. Returns false if `lines` do not spell the address out.

@@ -84,6 +84,13 @@ haproxy::Configuration configuration_of(const config::Config& config, const prox
   return haproxy::Configuration::read(files, {.version = {}, .variables = haproxy_environment()});
 }
 
+/// Reads only the user's lines, because the generated ones have conditions on HAProxy's version.
+bool has_unresolved_line(const proxy::Lines& lines) {
+  std::array<haproxy::ConfigFile, 1> files = {{{"proxy.lines", "global\n"}}};
+  for (const auto& [place, text] : lines) files[0].text.append(text).append("\n");
+  return !haproxy::Configuration::read(files, {.version = {}, .variables = haproxy_environment()}).unresolved().empty();
+}
+
 }  // namespace
 
 std::string check_chroot(const config::Config& config, const proxy::Lines& lines) {
@@ -125,7 +132,7 @@ bool park_if_safe(const config::Config& config, const proxy::Inputs& inputs, con
   const std::uint16_t port = listener.address.port;
   const auto has_port = [port](const config::EtcdEndpoint& endpoint) { return endpoint.port == port; };
   proxy::Lines parked = lines;
-  if (std::any_of(config.etcd.endpoints.begin(), config.etcd.endpoints.end(), has_port) ||
+  if (std::any_of(config.etcd.endpoints.begin(), config.etcd.endpoints.end(), has_port) || has_unresolved_line(lines) ||
       proxy::may_connect_to(configuration_of(config, inputs, lines), port) ||
       !proxy::park_listener(parked, listener, config.proxy.dir)) {
     return false;
