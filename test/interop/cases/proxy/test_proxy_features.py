@@ -151,6 +151,8 @@ def test_the_floor_keeps_a_routes_tasks_and_its_owner_while_gossip_is_cut(scene)
     # The route must keep its tasks while the sidecar cannot read HAProxy's servers. That happens for a moment during
     # any reload. Hiding the runtime socket makes it last long enough to test.
     with proxy.socket_hidden():
+        # A file in the socket's place keeps the proxy from making the socket again.
+        open(f"{proxy.dir}/admin.sock", "x", encoding="ascii").close()
         wait_until(lambda: proxy.server_row(bystander)["state"] != "serving", 10, "the sidecar to lose the socket")
         cut(f"meta l4proto {{ tcp, udp }} th dport {gossip_port}")
         for owner in owners:
