@@ -78,7 +78,8 @@ def test_haproxy_is_given_three_descriptors_and_a_clean_signal_state(scene):
     check(not kept, f"further descriptors: {kept}")
     with open(scene.path("signals"), encoding="utf-8") as f:
         masks = dict(line.split() for line in f.read().splitlines())
-    check(int(masks["SigBlk:"], 16) == 0 and int(masks["SigIgn:"], 16) == 0, f"signals: {masks}")
+    # Only SIGPIPE is ignored, so that HAProxy starts even if nothing reads its output.
+    check(int(masks["SigBlk:"], 16) == 0 and int(masks["SigIgn:"], 16) == 1 << signal.SIGPIPE - 1, f"signals: {masks}")
 
 
 @test(seconds=120)
