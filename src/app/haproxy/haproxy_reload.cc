@@ -6,6 +6,7 @@
 #include "app/common/reload_signal.h"
 #include "app/haproxy/haproxy_program.h"
 #include "haproxy/runtime/reply_texts.h"
+#include "reactor/fs/directory.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 #include "reactor/system.h"
@@ -61,10 +62,13 @@ void HaproxyReload::poll() {
     for (std::size_t i = 0; i < core_.proxies(); ++i) reloader_.observe_master(i, master_state(i));
   }
   const auto may_act = [this] { return !is_held_ || reloader_.is_loading(); };
-  if (may_act()) reloader_.on_deadline(loop_.now());
+  const bool is_request_due = !is_held_ && !reloader_.is_loading() && loop_.now() >= reloader_.next_deadline();
+  const bool lacks_disk = is_request_due && !socket_directory_.empty() && reactor::is_read_only(socket_directory_);
+  if (may_act() && !lacks_disk) reloader_.on_deadline(loop_.now());
   for (auto effects = reloader_.take_effects(); !effects.empty(); effects = reloader_.take_effects()) {
     for (const haproxy::Reloader::Effect& effect : effects) carry_out(effect);
   }
+  if (lacks_disk) return timer_.at(loop_.now() + 1s);
   timer_.at(may_act() ? reloader_.next_deadline() : kNever);
 }
 

@@ -4,7 +4,9 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "app/common/haproxy_request.h"
@@ -32,6 +34,8 @@ class HaproxyReload {
   void set_old_process_patience(Duration age) { patience_ = age; }
   /// While this is set, HAProxy is not asked to reload, because its file is known to fail.
   void hold_back(bool is_held) { is_held_ = is_held; }
+  /// Postpones each reload while this directory is read-only. HAProxy's master would exit, for lack of its socket.
+  void set_socket_directory(std::string directory) { socket_directory_ = std::move(directory); }
   /// Call this after each iteration of the event loop.
   void poll();
 
@@ -53,6 +57,7 @@ class HaproxyReload {
   std::vector<std::unique_ptr<HaproxyRequest>> masters_;
   reactor::Timer timer_;
   std::optional<Duration> patience_;
+  std::string socket_directory_;
   bool is_held_ = false;
 };
 

@@ -73,6 +73,10 @@ std::optional<uid_t> owner_of(const std::string& path) {
   return info ? std::optional(info->st_uid) : std::nullopt;
 }
 
+bool is_read_only(const std::string& path) {
+  return !may_stall(path) && ::access(path.c_str(), W_OK) != 0 && errno == EROFS;
+}
+
 bool is_same_file(const std::string& one, const std::string& other) {
   const std::optional<struct stat> first = status_of(one);
   const std::optional<struct stat> second = first ? status_of(other) : std::nullopt;

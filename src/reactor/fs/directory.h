@@ -22,6 +22,8 @@ namespace shoal::reactor {
 void remove_file(const std::string& path);
 /// Returns nullopt if the file does not exist or cannot be accessed.
 [[nodiscard]] std::optional<uid_t> owner_of(const std::string& path);
+/// Returns true if the path is on a local file system that is mounted read-only.
+[[nodiscard]] bool is_read_only(const std::string& path);
 /// Returns true if both paths exist and refer to the same file or directory.
 [[nodiscard]] bool is_same_file(const std::string& one, const std::string& other);
 /// Returns the absolute path with symlinks resolved, or `path` unchanged on failure.

@@ -88,6 +88,7 @@ ProxyReloads::ProxyReloads(reactor::Loop& loop, const config::Config& config, Lo
       read_(read_proxy_inputs(config.proxy)),
       compare_at_(loop.now() + 1s) {
   writing_.set_path(files_.config_template);
+  reload_.set_socket_directory(config.proxy.dir);
   reload_.set_old_process_patience(kOldProcessPatience);
   const Result<std::string> text = reactor::read_file(files_.config_template, kStateFileSizeMax);
   if (!text.ok()) return;
