@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import os
+import pathlib
 import signal
 import threading
 import time
@@ -88,7 +89,9 @@ def test_haproxy_spends_no_time_on_hashing_passwords_while_shoal_runs(scene):
         check({status(proxy, "staff", 0, str(n)) for n in range(12)} == {401}, "a wrong password")
         return haproxy_seconds(proxy) - before
     with_shoal = cost_of_guesses()
-    os.remove(f"{proxy.dir}/login.sock")
+    # A plain file refuses connections. If nothing took the socket's place, the proxy would make it again.
+    pathlib.Path(scene.path("plain")).touch()
+    os.replace(scene.path("plain"), f"{proxy.dir}/login.sock")
     alone = cost_of_guesses()
     check(with_shoal < alone / 3, f"HAProxy has used {with_shoal} s with shoal, and {alone} s without")
 
