@@ -271,6 +271,6 @@ def test_a_stop_does_not_wait_for_a_crashed_sidecar_whose_successor_has_its_addr
     held = HeldRequest(scene, haproxy.http_port, "POST")
     task.signal(signal.SIGTERM)
     haproxy.wait_out_of_rotation("task")
-    hold_true(task.running, 1, "it waits for the request")
+    hold_true(task.running, 2, "it waits for the request")
     check(held.release() == 200, "the request is cut")
     check(task.wait(10) == 0 and successor.running(), "not 0")
