@@ -232,7 +232,8 @@ def test_a_file_that_one_backends_servers_lack_stops_no_other_service(scene):
 def test_a_renewal_keeps_the_old_worker_while_a_serving_haproxy_has_no_socket(scene):
     site = Site(scene, start=False)
     site.proxy.start()
-    task = serving_task(scene, site.proxy, "web", APP, worker=["--bind", "reuse"], more={"worker": {"socket": "reserve"}})
+    task = serving_task(scene, site.proxy, "web", APP, worker=["--bind", "reuse"],
+                        more={"worker": {"socket": "reserve"}})
     # A directory in the template's place keeps the proxy from making the socket again.
     (site.dir / "haproxy.cfg.template").unlink()
     (site.dir / "haproxy.cfg.template").mkdir()
