@@ -6,7 +6,8 @@
 namespace shoal::status {
 namespace {
 
-// An overloaded HAProxy drops lines all the time, and the warnings may go to the same slow reader.
+// The warning is repeated only this often, because an overloaded HAProxy drops lines all the time, and shoal's own log
+// may go to the same slow reader.
 constexpr Duration kDroppedLogsPause = 1min;
 // `shoal doctor` shows a loss until no line has been dropped for this long.
 constexpr Duration kDroppedLogsShown = 1h;

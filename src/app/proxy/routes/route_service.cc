@@ -76,7 +76,7 @@ RouteService::RouteService(reactor::Loop& loop, const config::Config& config, Lo
       seen_changes_(router.changes()),
       started_ms_(reactor::wall_clock_ms()) {
   publisher_.invalidate();
-  // poll() then takes the routes for changed, and saves them as soon as they are complete.
+  // If the route map has been deleted, poll() must write it again. This value makes it treat the routes as changed.
   if (reloads_ != nullptr) reloads_->on_lost_lists([this] { seen_changes_ = UINT64_MAX; });
 }
 
