@@ -307,6 +307,7 @@ def test_a_file_of_users_is_read_as_soon_as_it_is_back(scene):
     site.boot()
     site.wait_answer(APP, "web")
     site.client.expect({"staff.test": 503})
+    doctor.wait_for(site.proxy, "No such file")
     os.rename(scene.path("away"), users)
     site.wait_answer("staff.test", 401, 30)
     site.wait_no_finding("No such file")
