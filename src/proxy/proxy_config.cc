@@ -307,6 +307,8 @@ class ConfigText : private ConfigLines {
       line({"# Clients that send no SNI get ", options_.default_certificate});
       lists = files_.default_list + " crt-list " + files_.crt_list;
     }
+    // Nothing would rotate the keys for a copy of the configuration.
+    if (!options_.is_for_editing) lists += " tls-ticket-keys " + files_.ticket_keys;
     write_binds(options_.https, " ssl crt-list " + lists + " alpn h2,http/1.1");
   }
 
@@ -540,6 +542,7 @@ Files::Files(const std::string& directory)
       logins_map(directory + "/logins.map"),
       https_map(directory + "/https.map"),
       crt_list(directory + "/crt.list"),
+      ticket_keys(directory + "/ticket.keys"),
       default_list(directory + "/default.list"),
       copies(directory + "/loaded"),
       local_ca(directory + "/ca"),

@@ -33,6 +33,7 @@ struct Files {
   std::map<std::string, std::string> pages;
   std::string https_map;  // This map file lists the hosts that have a certificate.
   std::string crt_list;
+  std::string ticket_keys;
   std::string default_list;        // This crt-list names the certificate for clients that send no SNI.
   std::string copies;              // This directory holds copies of the validated certificates and their keys.
   std::string local_ca;            // This directory holds the root of the local authority (proxy.ca), and its key.

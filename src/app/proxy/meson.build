@@ -16,6 +16,7 @@ app_proxy_sources = files(
   'certificates/https_service.cc',
   'certificates/local_authority.cc',
   'certificates/local_round.cc',
+  'certificates/ticket_keys.cc',
   'certificates/acme/account_registration.cc',
   'certificates/acme/acme_dir.cc',
   'certificates/acme/acme_holdings.cc',

@@ -48,7 +48,7 @@ TEST_CASE("Clients without SNI are refused, unless there is a default certificat
   CHECK(contains(config_template(options, {}, {}), "ssl crt-list /state/crt.list strict-sni"));
   options.default_certificate = "/state/loaded/a.pem";
   const std::string text = config_template(options, {}, {});
-  CHECK(contains(text, "ssl crt-list /state/default.list crt-list /state/crt.list alpn"));
+  CHECK(contains(text, "ssl crt-list /state/default.list crt-list /state/crt.list tls-ticket-keys"));
   CHECK(contains(text, options.default_certificate));
 }
 

@@ -89,6 +89,7 @@ void HttpsService::close() {
   store_.close();
   publisher_.close();
   handshakes_.close();
+  tickets_.close();
   if (orders_) orders_->close();
   if (challenges_) challenges_->close();
   if (local_authority_) local_authority_->close();

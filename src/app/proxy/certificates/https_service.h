@@ -12,6 +12,7 @@
 #include "app/proxy/certificates/acme/challenge_server.h"
 #include "app/proxy/certificates/certificate_publisher.h"
 #include "app/proxy/certificates/https_report.h"
+#include "app/proxy/certificates/ticket_keys.h"
 
 namespace shoal::app {
 
@@ -68,6 +69,7 @@ class HttpsService {
   CertificateStore store_;
   CertificatePublisher publisher_;
   HandshakeWatch handshakes_;
+  TicketRotation tickets_{loop_, config_};
   std::optional<ChallengeServer> challenges_;  // `challenges_` and `orders_` are set only if ACME is enabled.
   std::optional<AcmeOrders> orders_;
   std::optional<LocalAuthority> local_authority_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "app/haproxy/haproxy_program.h"
+#include "app/proxy/certificates/ticket_keys.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "config/text.h"
 #include "haproxy/config/config_template.h"
@@ -20,6 +21,7 @@ void LinesCheck::start(const proxy::Lines& lines, const proxy::Backends& backend
   for (auto& [name, path] : options.files.pages) {
     if (const auto page = side_files.find(path); page != side_files.end()) path = files_.add(path, page->second);
   }
+  options.files.ticket_keys = files_.add(options.files.ticket_keys, new_ticket_keys());
   options.files.routes_script = files_.add(options.files.routes_script, proxy::routes_script_text());
   options.files.hold_script = files_.add(options.files.hold_script, hold_script_text());
   options.files.challenge_script = files_.add(options.files.challenge_script, proxy::challenge_script_text());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "app/haproxy/haproxy_program.h"
+#include "app/proxy/certificates/ticket_keys.h"
 #include "base/hash.h"
 #include "base/words.h"
 #include "certificates/certificate_list.h"
@@ -67,7 +68,7 @@ Result<void> save_side_files(const proxy::ConfigOptions& options) {
   for (const auto& [path, text] : proxy::side_files(options)) {
     if (Result<void> saved = update_file(path, text, kPrivateFile); !saved.ok()) return saved;
   }
-  return {};
+  return options.https && !options.is_for_editing ? ensure_ticket_keys(options.files.ticket_keys) : Result<void>();
 }
 
 std::vector<std::string> certificates_in(const std::string& list_file) {
