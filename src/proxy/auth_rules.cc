@@ -127,9 +127,12 @@ void write_user_lists(const ConfigOptions& options, ConfigLines& out) {
     out.section({"# The users in logins.map have the checksum ", std::to_string(hash64(as_bytes(users)))});
 }
 
-void write_server_backend(const std::string& name, const config::AuthServer& server, ConfigLines& out) {
+void write_server_backend(const std::string& name, const config::AuthServer& server, bool keeps_sockets,
+                          ConfigLines& out) {
   out.section({"backend shoal_auth_", name});
-  out.lines({"timeout server 10s", "http-reuse always", "retry-on conn-failure empty-response", haproxy::kRetryGuard});
+  out.lines({"timeout server 10s", keeps_sockets ? "http-reuse safe" : "http-reuse always",
+             "retry-on conn-failure empty-response", haproxy::kRetryGuard});
+  out.block(kSmallRetryCopies);
   const bool is_name = !IpAddress::parse(server.host);
   std::string words = " " + std::string(kQuickPurge) + (is_name ? " init-addr last,libc,none" : "");
   if (is_name && server.needs_dns) words += " resolvers shoal_dns resolve-prefer ipv4";
@@ -166,7 +169,7 @@ void write_auth_checks(const ConfigOptions& options, std::string_view count_fail
   out.line({"http-request deny deny_status 503", kIsUnchecked});
 }
 
-void write_auth_sections(const ConfigOptions& options, ConfigLines& out) {
+void write_auth_sections(const ConfigOptions& options, bool keeps_sockets, ConfigLines& out) {
   std::vector<std::string> switches;
   bool needs_dns = false;
   write_user_lists(options, out);
@@ -179,7 +182,7 @@ void write_auth_sections(const ConfigOptions& options, ConfigLines& out) {
                            .append(" if { var(txn.shoal_scheme) -m str ")
                            .append(name)
                            .append(" }"));
-    if (server.backend.empty()) write_server_backend(name, server, out);
+    if (server.backend.empty()) write_server_backend(name, server, keeps_sockets, out);
     needs_dns = needs_dns || server.needs_dns;
   }
   if (needs_dns) {
@@ -190,6 +193,9 @@ void write_auth_sections(const ConfigOptions& options, ConfigLines& out) {
   out.section({"# Gets the questions that routes.lua has for authentication servers.\n", "frontend shoal_auth"});
   out.line({"bind unix@", options.files.auth_socket, " mode 600"});
   out.lines({"http-request set-var(txn.shoal_scheme) req.hdr(Shoal-Auth)", "http-request del-header Shoal-Auth"});
+  out.lines({"# If a question fails on a connection that was kept, the script asks once more on a new one.",
+             "http-request disable-l7-retry if !{ http_first_req } || { req.hdr(Shoal-Auth-Again) -m found }",
+             "http-request del-header Shoal-Auth-Again"});
   for (const std::string& rule : switches) out.line({rule});
   out.line({"default_backend shoal_closed"});
 }

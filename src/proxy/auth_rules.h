@@ -19,7 +19,8 @@ namespace shoal::proxy {
 /// 503, or is empty.
 void write_auth_checks(const ConfigOptions& options, std::string_view count_failure, ConfigLines& out);
 /// Writes the lists of users, and the frontend and backends through which routes.lua asks authentication servers.
-void write_auth_sections(const ConfigOptions& options, ConfigLines& out);
+/// `keeps_sockets` is false if routes.lua has to open a new socket for each question.
+void write_auth_sections(const ConfigOptions& options, bool keeps_sockets, ConfigLines& out);
 /// Returns the first contents of Files::logins_map, which are the names and hashes of all users.
 [[nodiscard]] std::string logins_map_text(const config::AuthSchemes& schemes);
 /// Returns true if an authentication server is defined. Its headers can add kilobytes to a request or a response.

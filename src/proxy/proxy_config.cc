@@ -196,6 +196,7 @@ class ConfigText : private ConfigLines {
       lines({".if version_atleast(3.1)", "tune.lua.bool-sample-conversion normal", ".endif"});
       line({"setenv SHOAL_502_PAGE ", has_page("502") ? files_.pages.at("502") : "/dev/null"});
       line({"setenv SHOAL_ROUTE_MAP ", files_.route_map});
+      if (asks_auth_servers(options_.inputs.auth)) line({"setenv SHOAL_ASKS_AUTH_SERVERS 1"});
       if (awaits_catch_up()) {
         line({"setenv SHOAL_START_MARK ", files_.start_mark});
         line({"set-var proc.shoal_may_be_behind int(1)"});
@@ -525,7 +526,12 @@ class ConfigText : private ConfigLines {
   // cannot run both kinds of script for one request, so ours must be shared if the user's are, or may be after editing.
   const bool shares_lua_ = options_.is_for_editing || has_keyword(lines_for(lines_, "global"), "lua-load");
   const MemoryBudget budget_ = memory_budget(options_, lines_);
-  RouteRules rules_{options_, *this, !mentions(lines_for(lines_, "global"), "tune.stick-counters")};
+  RouteRules rules_{
+      options_,
+      *this,
+      {.stick_counters = global_value(lines_, "tune.stick-counters").empty(),
+       .buffers = global_value(lines_, "tune.bufsize").empty() && global_value(lines_, "tune.maxrewrite").empty(),
+       .script_per_thread = !shares_lua_}};
 };
 
 }  // namespace

@@ -49,12 +49,40 @@ void RouteRules::write_request_rules(bool may_divert) {
               "http-request deny deny_status 503 if { var(txn.shoal_route) -m beg ? }"});
   // The user's `use_backend` lines may serve a request here that we would pass to the next process. If there are any,
   // the checks run first.
-  if (!may_divert) write_passing_on();
+  if (!may_divert) {
+    write_passing_on();
+    // This names the options that need none of the remaining rules, so that a new option cannot be skipped by mistake.
+    out_.line({"http-request allow if { var(txn.shoal_options) -m reg '^&[^&]*(&(", route::kTimeout, "|",
+               route::kSticky, "|", route::kCompress, ")=[^&]*)*&$' }"});
+  }
   write_path_check();
   write_client_address();
   for (const route::OptionSpec& option : route::option_table()) write_check(option);
   if (may_divert) write_passing_on();
+  write_header_edits();
   for (const route::OptionSpec& option : route::option_table()) write_rules_of(option.name, option.rules.change);
+}
+
+/// Looks up the header options in the form that HAProxy 3.4 can apply by itself, and applies those of the request.
+void RouteRules::write_header_edits() {
+  if (!has_own_reserve_) return;
+  const auto look_up = [this](std::string_view option, std::string_view unless) {
+    out_.line({"http-request set-var(txn.shoal_", option, ") str(:", option, ":),concat(,txn.shoal_changes,&),map_beg(",
+               options_.files.route_map, ") if ", has_option(option), " !", unless, " { var(txn.shoal_options),param(",
+               option, ",&),set-var(txn.shoal_changes) -m found }"});
+  };
+  out_.line({".if version_atleast(3.4)"});
+  // Only the script removes the spellings with underscores, and adds an authentication server's cookies.
+  look_up(route::kRequestHeader, "{ req.hdr_names -m sub _ }");
+  look_up(route::kResponseHeader, "{ var(txn.shoal_changes_response) -m found }");
+  write_edit_actions("http-request", route::kRequestHeader);
+  out_.line({".endif"});
+}
+
+void RouteRules::write_edit_actions(std::string_view stage, std::string_view option) {
+  const std::string edits = "var(txn.shoal_" + std::string(option) + ")";
+  out_.line({stage, " del-headers-bin ", edits, ",field(1,:),ub64dec if { ", edits, " -m found }"});
+  out_.line({stage, " add-headers-bin ", edits, ",field(2,:),ub64dec if { ", edits, " -m found }"});
 }
 
 void RouteRules::write_passing_on() {
@@ -135,6 +163,10 @@ void RouteRules::write_check(const route::OptionSpec& option) {
 void RouteRules::write_response_rules() {
   if (!options_.has_lua) return;
   out_.line({"http-response lua.shoal_response_headers if { var(txn.shoal_changes_response) -m found }"});
+  if (!has_own_reserve_) return;
+  out_.line({".if version_atleast(3.4)"});
+  write_edit_actions("http-response", route::kResponseHeader);
+  out_.line({".endif"});
 }
 
 void RouteRules::write_switches() {
@@ -179,7 +211,7 @@ void RouteRules::write_sections() {
   if (!options_.has_lua) return;
   write_redirect_backend();
   write_answer_backend(out_);
-  write_auth_sections(options_, out_);
+  write_auth_sections(options_, has_script_per_thread_, out_);
 }
 
 void RouteRules::write_redirect_backend() {

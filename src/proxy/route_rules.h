@@ -37,12 +37,27 @@ inline constexpr std::string_view kAccessLogLines =
 /// 2002:a00:1::5 and ::10.0.0.1, so this writes an IPv4 range in IPv6's notation.
 [[nodiscard]] std::string acl_pattern(const Cidr& range);
 
+inline constexpr std::string_view kSmallRetryCopies =
+    "# Without this option, HAProxy copies a whole buffer for each request that it may repeat.\n"
+    ".if version_atleast(3.4)\n"
+    "option use-small-buffers l7-retries\n"
+    ".endif";
+
 class RouteRules {
  public:
-  /// `options` and `out` must outlive this object. `has_stick_counters` is false if the user may have reduced HAProxy's
-  /// three stick counters, of which kCountFailure needs the last.
-  RouteRules(const ConfigOptions& options, ConfigLines& out, bool has_stick_counters)
-      : options_(options), out_(out), count_failure_(has_stick_counters ? kCountFailure : "") {}
+  /// Says which of HAProxy's settings the user's lines leave as they are.
+  struct Untouched {
+    bool stick_counters = true;     // kCountFailure needs the last of the three.
+    bool buffers = true;            // Their reserve has room for the headers that routes add.
+    bool script_per_thread = true;  // Only then can routes.lua keep its sockets.
+  };
+  /// `options` and `out` must outlive this object.
+  RouteRules(const ConfigOptions& options, ConfigLines& out, Untouched untouched)
+      : options_(options),
+        out_(out),
+        count_failure_(untouched.stick_counters ? kCountFailure : ""),
+        has_own_reserve_(untouched.buffers),
+        has_script_per_thread_(untouched.script_per_thread) {}
 
   /// Writes the rules that follow a frontend's lookup of the route. `may_divert` is true if the frontend has the user's
   /// own `use_backend` lines.
@@ -62,6 +77,8 @@ class RouteRules {
   /// Writes the lines of an option's row, with @has and @value filled in.
   void write_rules_of(std::string_view option, std::string_view rules);
   void write_check(const route::OptionSpec& option);
+  void write_header_edits();
+  void write_edit_actions(std::string_view stage, std::string_view option);
   void write_passing_on();
   void write_path_check();
   void write_client_address();
@@ -71,6 +88,8 @@ class RouteRules {
   const ConfigOptions& options_;
   ConfigLines& out_;
   const std::string_view count_failure_;
+  const bool has_own_reserve_;
+  const bool has_script_per_thread_;
 };
 
 }  // namespace shoal::proxy

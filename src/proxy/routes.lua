@@ -43,6 +43,11 @@ local function now_ms()
   return clock.sec * 1000 + clock.usec // 1000
 end
 
+local function is_stopping(txn)
+  local stopping = txn.f:stopping() -- 2.6 gives a number.
+  return stopping == true or stopping == 1
+end
+
 -- ## A cold start (src/app/proxy/cold_start.h)
 
 local CATCH_UP_MS = 4000 -- If the sidecar has not released the requests by then, they get the saved routes.
@@ -56,8 +61,7 @@ end
 local function may_be_behind(txn)
   if math.abs(now_ms() - started_ms) >= CATCH_UP_MS then txn:set_var("proc.shoal_may_be_behind", 0) end
   -- A process that is stopping gets no more updates. After a reload, its requests go on waiting in the next process.
-  local stopping = txn.f:stopping() -- 2.6 gives a number.
-  return tonumber(txn:get_var("proc.shoal_may_be_behind")) == 1 and (stopping == false or stopping == 0)
+  return tonumber(txn:get_var("proc.shoal_may_be_behind")) == 1 and not is_stopping(txn)
 end
 
 -- HAProxy cuts the wait short if the client closes its side of the connection. txn.shoal_is_early then stays set.
@@ -222,7 +226,7 @@ core.register_action("shoal_response_headers", { "http-res" }, function(txn)
   for cookie in (txn:get_var("txn.shoal_cookies") or ""):gmatch("[^\n]+") do
     txn.http:res_add_header("set-cookie", cookie)
   end
-  return act.CONTINUE -- Without a result, this action would inherit that of shoal_last_try.
+  return act.CONTINUE -- Without a result, this action would inherit that of an earlier one.
 end)
 
 -- ## Bodies without a length
@@ -310,63 +314,129 @@ end
 
 local HOP_HEADERS = "connection keep-alive proxy-connection te trailer transfer-encoding upgrade content-length "
 local NOT_RELAYED = set_of(HOP_HEADERS)
-local NOT_COPIED = set_of(HOP_HEADERS .. "host expect accept-encoding shoal-auth x-forwarded-host " ..
-  "x-forwarded-method x-forwarded-uri x-original-url x-original-uri x-original-method")
+local NOT_COPIED = set_of(HOP_HEADERS .. "host expect accept-encoding shoal-auth shoal-auth-again " ..
+  "x-forwarded-host x-forwarded-for x-forwarded-method x-forwarded-uri x-original-url x-original-uri " ..
+  "x-original-method x-real-ip")
 -- A refusal loses its body if that is too long, or if the whole does not fit into one of HAProxy's buffers.
 local ANSWER_SIZE_MAX, BODY_SIZE_MAX, REFUSAL_SIZE_MAX = 128000, 48000, 60000
 
-local function dashed(name) return (name:lower():gsub("_", "-")) end
+local function original_url(txn, host, uri)
+  return (txn.sf:req_fhdr("x-forwarded-proto"):lower() == "https" and "https://" or "http://") .. host .. uri
+end
 
-local function original_url(txn)
-  local scheme = txn.sf:req_fhdr("x-forwarded-proto"):lower() == "https" and "https" or "http"
-  return scheme .. "://" .. txn.sf:req_fhdr("host") .. txn.sf:pathq()
+-- Returns the client's header lines that the server gets, and the empty line after them. HAProxy gives the names in
+-- lower case. Plain searches are several times faster here than patterns.
+local function copied_headers(txn)
+  local text, find, kept, from, at = txn.sf:req_hdrs(), string.find, "", 1, 1
+  while at < #text - 1 do
+    local name, next_line = text:sub(at, find(text, ":", at, true) - 1), find(text, "\n", at, true) + 1
+    if NOT_COPIED[name] or find(name, "_", 1, true) and NOT_COPIED[name:gsub("_", "-")] then
+      kept, from = kept .. text:sub(from, at - 1), next_line
+    end
+    at = next_line
+  end
+  return kept .. text:sub(from)
 end
 
 local function question_for(txn, server)
-  local method, uri, client = txn.sf:method(), txn.sf:pathq(), txn:get_var("txn.shoal_client")
-  local lines = { "GET " .. server.target .. " HTTP/1.1", "host: " .. server.host, "connection: close",
-    "shoal-auth: " .. server.name, "x-forwarded-host: " .. txn.sf:req_fhdr("host"), "x-forwarded-method: " .. method,
-    "x-forwarded-uri: " .. uri, "x-original-url: " .. original_url(txn), "x-original-uri: " .. uri,
-    "x-original-method: " .. method, "x-forwarded-for: " .. client, "x-real-ip: " .. client }
-  for name, value in txn.sf:req_hdrs():gmatch("([^:\r\n]+): ([^\r\n]*)") do
-    local plain = dashed(name)
-    if not (NOT_COPIED[plain] or plain == "x-forwarded-for" or plain == "x-real-ip") then
-      lines[#lines + 1] = name .. ": " .. value
-    end
-  end
-  return table.concat(lines, "\r\n") .. "\r\n\r\n"
+  local method, host, uri = txn.sf:method(), txn.sf:req_fhdr("host"), txn.sf:pathq()
+  local client = txn:get_var("txn.shoal_client")
+  return "GET " .. server.target .. " HTTP/1.1\r\nhost: " .. server.host .. "\r\nshoal-auth: " .. server.name ..
+    "\r\nx-forwarded-host: " .. host .. "\r\nx-forwarded-method: " .. method .. "\r\nx-forwarded-uri: " .. uri ..
+    "\r\nx-original-url: " .. original_url(txn, host, uri) .. "\r\nx-original-uri: " .. uri ..
+    "\r\nx-original-method: " .. method .. "\r\nx-forwarded-for: " .. client .. "\r\nx-real-ip: " .. client ..
+    "\r\n" .. copied_headers(txn)
 end
 
-local function unchunked(text)
-  local parts, at = {}, 1
-  while true do
-    local digits, start = text:match("^(%x+)[^\n]*\n()", at)
-    local size = digits and tonumber(digits, 16) or 0
-    if size <= 0 then return table.concat(parts) end
-    parts[#parts + 1] = text:sub(start, start + size - 1)
-    at = start + size + 2
+-- The next three functions read from HAProxy's own frontend, so the framing of a message is sound.
+local function read_head(socket)
+  local status = tonumber((socket:receive("*l") or ""):match("^HTTP/1%.%d (%d%d%d)"))
+  local headers, size = {}, 0
+  while status and size < ANSWER_SIZE_MAX do
+    local line = socket:receive("*l")
+    if not line then return nil end
+    if line == "" then return status, headers, size end
+    local name, value = line:match("^([^:]+): ?(.*)$")
+    if not name then return nil end
+    headers[name:lower()] = headers[name:lower()] or {}
+    table.insert(headers[name:lower()], value)
+    size = size + #line + 2
   end
+end
+
+local function read_chunks(socket)
+  local parts, total = {}, 0
+  while true do
+    local size = tonumber((socket:receive("*l") or ""):match("^%x+") or "", 16)
+    if size == 0 then return table.concat(parts), socket:receive("*l") == "" end
+    total = total + (size or 0)
+    local part = size and total <= BODY_SIZE_MAX and socket:receive(size + 2)
+    if not part or #part < size + 2 then return "", false end
+    parts[#parts + 1] = part:sub(1, size)
+  end
+end
+
+-- Returns the body, and whether the connection is ready for another question.
+local function read_body(socket, status, headers)
+  if status == 204 or status == 304 then return "", true end
+  if headers["transfer-encoding"] then return read_chunks(socket) end
+  local length = headers["content-length"] and tonumber(headers["content-length"][1])
+  if not length then return socket:receive(BODY_SIZE_MAX + 1) or "", false end
+  if length == 0 or length > BODY_SIZE_MAX then return "", length == 0 end
+  local body = socket:receive(length) or ""
+  return body, #body == length
+end
+
+-- A thread keeps its connections to the frontend for a moment, the newest last. It cannot do so if all threads share
+-- this script, because a socket works only on the thread that has opened it.
+local IDLE_MS, IDLE_SOCKETS_MAX, ANSWER_PATIENCE_MS = 500, 64, 10000
+local keeps_sockets = core.thread > 0 and os.getenv("SHOAL_ASKS_AUTH_SERVERS")
+local idle_sockets = {}
+
+-- An open socket would also keep an old process from exiting.
+local function close_idle_sockets()
+  while true do
+    core.msleep(IDLE_MS)
+    local now = now_ms()
+    while idle_sockets[1] and math.abs(now - idle_sockets[1].since) >= IDLE_MS do
+      table.remove(idle_sockets, 1).socket:close()
+    end
+  end
+end
+if keeps_sockets then core.register_task(close_idle_sockets) end
+
+local function exchange(socket, question, may_keep)
+  local status, headers, head_size
+  if socket:send(question) then
+    repeat status, headers, head_size = read_head(socket) until not status or status >= 200
+  end
+  local body, is_ready = "", false
+  if status then body, is_ready = read_body(socket, status, headers) end
+  if is_ready and may_keep and not headers["connection"] and #idle_sockets < IDLE_SOCKETS_MAX then
+    idle_sockets[#idle_sockets + 1] = { socket = socket, since = now_ms() }
+  else
+    socket:close()
+  end
+  if status and (#body > BODY_SIZE_MAX or head_size + #body > REFUSAL_SIZE_MAX) then body = "" end
+  return status, headers, body
 end
 
 -- Asks the authentication server through the frontend shoal_auth. Returns its status, headers and body, or nil.
-local function ask(address, question)
+local function ask(txn, address, question)
+  -- After a reload, only a new connection reaches the process that knows the current servers.
+  local may_keep = keeps_sockets and not is_stopping(txn)
+  local idle = may_keep and table.remove(idle_sockets)
+  if idle then
+    local began = now_ms()
+    local status, headers, body = exchange(idle.socket, question, may_keep)
+    if (status and status ~= 502) or now_ms() - began > ANSWER_PATIENCE_MS then return status, headers, body end
+    -- The server may just have closed an idle connection. The first question on a new socket gets a new connection.
+    question = question:sub(1, -3) .. "shoal-auth-again: 1\r\n\r\n"
+  end
   local socket = core.tcp()
   socket:settimeout(15)
-  local text = socket:connect(address) and socket:send(question) and socket:receive(ANSWER_SIZE_MAX) or ""
+  if socket:connect(address) then return exchange(socket, question, may_keep) end
   socket:close()
-  local status, head, body
-  repeat
-    status, head, body = (body or text):match("^HTTP/1%.%d (%d%d%d)[^\r]*(.-)\r\n\r\n(.*)$")
-  until not status or status >= "200"
-  if not status then return nil end
-  local headers = {}
-  for name, value in head:gmatch("\r\n([^:]+): ?([^\r]*)") do
-    headers[name:lower()] = headers[name:lower()] or {}
-    table.insert(headers[name:lower()], value)
-  end
-  if headers["transfer-encoding"] then body = unchunked(body) end
-  if #text >= ANSWER_SIZE_MAX or #body > BODY_SIZE_MAX or #head + #body > REFUSAL_SIZE_MAX then body = "" end
-  return tonumber(status), headers, body
 end
 
 local function admit(txn, server, headers)
@@ -397,12 +467,13 @@ end)
 
 action("shoal_forward_auth", 2, function(txn, address, description)
   local server = servers[description]
-  local status, headers, body = ask(address, question_for(txn, server))
+  local status, headers, body = ask(txn, address, question_for(txn, server))
   if not status or status >= 500 then return end
   if status < 300 then return admit(txn, server, headers) end
   for name in pairs(NOT_RELAYED) do headers[name] = nil end
   if status == 401 and server.sign_in ~= "" then
-    local location = server.sign_in .. (server.sign_in:sub(-1) == "=" and encoded(original_url(txn)) or "")
+    local url = original_url(txn, txn.sf:req_fhdr("host"), txn.sf:pathq())
+    local location = server.sign_in .. (server.sign_in:sub(-1) == "=" and encoded(url) or "")
     status, body = 302, ""
     headers = { location = { location }, ["cache-control"] = { "no-store" }, ["set-cookie"] = headers["set-cookie"] }
   end

@@ -12,6 +12,7 @@
 #include "base/hash.h"
 #include "base/words.h"
 #include "route/answers.h"
+#include "route/header_edits.h"
 #include "route/inheritance.h"
 #include "route/path_guards.h"
 #include "route/percent.h"
@@ -164,6 +165,10 @@ class ProxyMap {
     if (option.for_haproxy != nullptr) return option.for_haproxy(values);
     std::string out;
     for (const std::string& value : values) out.append(out.empty() ? "" : ",").append(percent_encoded(value, "-._~:/"));
+    if (option.name == kRequestHeader || option.name == kResponseHeader) {
+      std::string edits = header_edits(values, option.name == kRequestHeader);
+      if (!edits.empty()) out_[":" + std::string(option.name) + ":" + out + "&"] = std::move(edits);
+    }
     return out;
   }
 

@@ -27,6 +27,8 @@
 //                          option `guard`, and a delayed request gets 503 if the two differ.
 //   BACKEND:auth/NAME/     One of the backend's routes has auth=NAME. A route that lacks one of these names has the
 //                          option `other_auth`.
+//   :request_header:…&     This has the option with that value in the form of header_edits.h. There is a like key for
+//                          response_header. If the key is missing, routes.lua applies the option.
 //   :path:…, :protected:…  See path_guards.h.
 //   :plain/                Some route has the option plain_http.
 #pragma once

@@ -158,7 +158,8 @@ TEST_CASE_FIXTURE(Proxy, "A task is kept out if the route that it wants to prote
 
 TEST_CASE_FIXTURE(Proxy, "One route can turn off any option that its service has") {
   claim(1, "a.com a.com/x", "2.redirect_from=off 2.request_header=false 2.timeout=off request_header=A:1 timeout=1s");
-  CHECK(map_lines(map()) == "a.com/ &web&request_header=A:1&timeout=1000&\na.com/x/ web\n");
+  CHECK(map_lines(map()) ==
+        ":request_header:A:1& AWEA:AWEBMQAA\na.com/ &web&request_header=A:1&timeout=1000&\na.com/x/ web\n");
 }
 
 TEST_CASE_FIXTURE(Proxy, "Thousands of tasks with routes of their own can share a backend") {
