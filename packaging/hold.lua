@@ -152,6 +152,20 @@ local page_file = os.getenv("SHOAL_502_PAGE") and io.open(os.getenv("SHOAL_502_P
 local page_502 = page_file and page_file:read("a") or ""
 if page_file then page_file:close() end
 
+-- If a worker resets a new connection at once, only bc_err shows that. HAProxy would forget a request that waited then.
+local function is_open(txn) return txn.res:may_recv() and (txn.f:bc_err() or 0) == 0 end
+
+-- Answers 502 to a request whose worker has closed the connection.
+local function answer_for_worker(txn)
+  -- HAProxy itself handles a client that has left, and `timeout server`, which it measures with a clock of its own.
+  local timeout, waited = txn.f:cur_server_timeout() or 0, now_ms() - (txn:get_var("txn.shoal_sent_at") or now_ms())
+  if not txn.req:may_recv() or (timeout > 0 and waited >= 0.95 * timeout) then return act.CONTINUE end
+  local kind, body = "text/plain", "The server did not answer.\n"
+  if page_502 ~= "" then kind, body = "text/html; charset=utf-8", page_502 end
+  local headers = { ["content-type"] = { kind }, ["cache-control"] = { "no-cache" } }
+  txn:done(txn:reply({ status = 502, headers = headers, body = body }))
+end
+
 -- Waits for the response to a request that must not be sent again, and answers 502 if the worker closes its connection
 -- instead. The rule leaves out the first delivery of an idempotent request, which `retry-on` may repeat:
 --
@@ -162,23 +176,19 @@ if page_file then page_file:close() end
 -- Without it, HAProxy repeats a request as often as `retries` allows, although that request may be what has killed the
 -- workers. In the end HAProxy often closes without an answer, so that browsers and curl send it again, even a POST.
 -- Failed connects do not come here, and keep all their retries. The rule does not work in a `defaults` section.
---
--- A condition on `status` could wait without Lua, but HAProxy 2.6.12 then passes a worker's close on to the client.
 core.register_action("shoal_last_try", { "tcp-res" }, function(txn)
   if txn.f:status() then return act.CONTINUE end
   -- HAProxy neither repeats nor drops a POST that is the first of its connection, and counts its loss as the server's.
   local is_first = txn.f:http_first_req() -- 2.6 gives a number.
   if (is_first == true or is_first == 1) and not txn:get_var("txn.shoal_tries") then return act.CONTINUE end
-  local begun = txn:get_var("txn.shoal_sent_at") or now_ms()
-  if txn.res:may_recv() then
-    txn:set_var("txn.shoal_sent_at", begun)
-    return act.YIELD
-  end
-  -- HAProxy itself handles a client that has left, and `timeout server`, which it measures with a clock of its own.
-  local timeout = txn.f:cur_server_timeout() or 0
-  if not txn.req:may_recv() or (timeout > 0 and now_ms() - begun >= 0.95 * timeout) then return act.CONTINUE end
-  local kind, body = "text/plain", "The server did not answer.\n"
-  if page_502 ~= "" then kind, body = "text/html; charset=utf-8", page_502 end
-  local headers = { ["content-type"] = { kind }, ["cache-control"] = { "no-cache" } }
-  txn:done(txn:reply({ status = 502, headers = headers, body = body }))
+  if not is_open(txn) then return answer_for_worker(txn) end
+  txn:set_var("txn.shoal_sent_at", txn:get_var("txn.shoal_sent_at") or now_ms())
+  return act.YIELD
+end)
+
+-- For `shoal proxy`, whose rules do the waiting without Lua, and run this only if no response has come. If the
+-- connection is still open, the worker has sent something malformed, for which HAProxy answers 502 itself.
+core.register_action("shoal_no_response", { "tcp-res" }, function(txn)
+  if txn.f:status() or is_open(txn) then return act.CONTINUE end
+  return answer_for_worker(txn)
 end)

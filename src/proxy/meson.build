@@ -7,6 +7,7 @@ proxy_sources = files(
   'closed_backends.cc',
   'detours.cc',
   'error_pages.cc',
+  'forwarded_headers.cc',
   'haproxy_variables.cc',
   'listeners.cc',
   'memory/admission.cc',

@@ -16,6 +16,7 @@
 #include "proxy/config_lines.h"
 #include "proxy/detours.h"
 #include "proxy/error_pages.h"
+#include "proxy/forwarded_headers.h"
 #include "proxy/memory/admission.h"
 #include "proxy/route_rules.h"
 #include "route/option_values.h"
@@ -28,7 +29,19 @@ using haproxy::kGoesToNext;
 using haproxy::kHasRoom;
 
 constexpr std::string_view kIsRouted = "{ var(txn.shoal_route) -m found }";
-constexpr std::string_view kReadHost = "http-request set-var(txn.shoal_host) req.fhdr(host),lower,field(1,:),rtrim(.)";
+// Reading a header means searching all of them, so the other rules use these two variables.
+constexpr std::string_view kReadHost =
+    "http-request set-var(txn.shoal_host) req.fhdr(host),set-var(txn.shoal_authority),lower,field(1,:),rtrim(.)";
+// These rules do what haproxy::kLastTryRule does, but run Lua only if the worker has not answered. The condition
+// on `status` waits for the response, or for the end of the connection. If the worker has reset the connection
+// already, HAProxy would forget a waiting request.
+constexpr std::string_view kLastTryWithoutLua =
+    "tcp-response content accept if { method GET HEAD OPTIONS TRACE PUT DELETE } "
+    "{ var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }\n"
+    "tcp-response content accept if { http_first_req } !{ var(txn.shoal_tries) -m found }\n"
+    "tcp-response content set-var(txn.shoal_sent_at,ifnotset) date(0,ms)\n"
+    "tcp-response content accept if !{ bc_err gt 0 } { status -m found }\n"
+    "tcp-response content lua.shoal_no_response";
 constexpr std::string_view kToWildcard = "var(txn.shoal_host),regsub(^[^.]+,*)";
 
 // Asking from Lua lets a request that is not the proxy's own continue in the same frontend. If it went to the sidecar
@@ -253,13 +266,29 @@ class ConfigText : private ConfigLines {
     }
     user_lines(lines_for(lines_, "defaults"));
 
-    section({"# The retries, the hold and the hand-over are explained in docs/haproxy.md.\n",
-             "defaults shoal_service from shoal_common"});
+    if (!options_.is_for_editing) write_service_defaults(false);
+    const auto has_own_lines = [](const auto& placed) { return placed.first.starts_with("backend"); };
+    if (options_.is_for_editing || std::any_of(lines_.begin(), lines_.end(), has_own_lines) ||
+        user_mentions(service_defaults(true))) {
+      write_service_defaults(true);
+    }
+    section({"defaults from shoal_common"});
+  }
+
+  static std::string_view service_defaults(bool has_own_lines) {
+    return has_own_lines ? "shoal_service" : "shoal_plain_service";
+  }
+
+  /// Writes the section from which the services' backends inherit, for those with or without lines of the user's.
+  void write_service_defaults(bool has_own_lines) {
+    section({"# The retries, the hold and the hand-over are explained in docs/haproxy.md.\n", "defaults ",
+             service_defaults(has_own_lines), " from shoal_common"});
     lines({"balance roundrobin", "http-reuse safe"});
-    if (budget_.bytes > 0) write_admission_rules(budget_, free_sticky_counter(), *this);
     write_retries();
     lines({".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
     if (user_mentions("timeout")) line({"http-request set-timeout server 1h if ", kIsGrpc});
+    if (!has_own_lines) write_shortcut();
+    if (budget_.bytes > 0) write_admission_rules(budget_, free_sticky_counter(), *this);
     if (options_.has_lua) {
       constexpr std::string_view kNoteWait = " { bool(true),set-var(txn.shoal_is_late) -m found }";
       line({"http-request lua.shoal_hold if ", haproxy::kIsEmpty, " ", kHasRoom, kNoteWait, " || ", haproxy::kIsFilling,
@@ -274,20 +303,29 @@ class ConfigText : private ConfigLines {
       line({stage, " allow if ", kCameFromOld});
     }
     rules_.write_backend_rules();
-    section({"defaults from shoal_common"});
+  }
+
+  /// Ends the backend's rules early if none of the rest can apply. `allow` also skips the rules of the backend's own
+  /// section, so this is only for backends without the user's lines. A new rule below it needs a condition here.
+  void write_shortcut() {
+    const std::string is_calm = budget_.bytes > 0 ? "!" + is_busy(budget_) + " " : "";
+    line({"# The remaining rules do not apply to a request without options that a server can take at once."});
+    line({"http-request allow if !{ var(txn.shoal_options) -m found } !{ var(txn.shoal_route) -m sub / } ", is_calm,
+          "!{ stopping } !{ var(txn.shoal_is_late) -m found } ", haproxy::kNeedsNoHold});
+    if (budget_.bytes > 0) line({"http-response allow if ", is_calm});
   }
 
   void write_retries() {
     lines({"retry-on conn-failure empty-response", haproxy::kRetryGuard});
-    line({"# Without this option, HAProxy copies a whole buffer for each request that it may repeat."});
-    lines({".if version_atleast(3.4)", "option use-small-buffers l7-retries", ".endif"});
+    block(kSmallRetryCopies);
     line({"# HAProxy cannot repeat what does not fit into its buffer, so the first try is the last."});
     line({"http-request set-var(txn.shoal_tries) int(1) if METH_PUT { req.hdr(content-length),add(0) gt 65536 }"});
   }
 
   void write_delivery_limit(std::string_view own_lines) {
     if (allows_last_try_ && !excludes_last_try(own_lines)) {
-      lines({haproxy::kLastTryDelay, haproxy::kLastTryRule});
+      line({haproxy::kLastTryDelay});
+      block(kLastTryWithoutLua);
     } else if (!mentions(lines_for(lines_, "defaults"), "retries")) {
       line({"retries 1"});
     }
@@ -345,19 +383,24 @@ class ConfigText : private ConfigLines {
       line({"acl shoal_trusted src ", acl_pattern(range)});
     }
     if (options_.expects_proxy_protocol) line({"tcp-request connection expect-proxy layer4 if shoal_trusted"});
+    const ForwardedHeaders forwarded(options_, !options_.is_for_editing && !user_mentions("set-src"));
+    forwarded.write_session_rules(*this);
     line({"# A worker must not find another path in the request than HAProxy does."});
-    line({R"(http-request deny status 400 if { req.fhdr(host) -m sub / ? '#' '\' })"});
+    line({kReadHost});
+    line({R"(http-request deny status 400 if { var(txn.shoal_authority) -m sub / ? '#' '\' })"});
     line({"http-request set-uri %[pathq] if !{ url_beg / } { fc_http_major 1 } { path_beg / }"});
     write_tunnel_rules();
     if (options_.answers_challenges) write_challenge_rules();
     write_catch_up_rules();
-    write_forwarded_headers();
+    forwarded.write_request_rules(*this);
     if (options_.http && options_.https) write_redirect();
     const std::string_view own = lines_for(lines_, "frontend");
     const std::size_t switching = start_of_switching_rules(own);
     const std::string_view last_lines = own.substr(switching);
     rules_.write_response_rules();
     user_lines(own.substr(0, switching));
+    // The user's lines may have changed the Host header.
+    if (switching > 0 || options_.is_for_editing) lines({"http-request unset-var(txn.shoal_host)", kReadHost});
     write_lookup();
     // The rules for options end a request's rules early, so all of the user's must come before them.
     const bool has_late_rules = has_keyword(last_lines, "http-request");
@@ -375,59 +418,31 @@ class ConfigText : private ConfigLines {
     line({"http-response deny if { status 101 } !{ res.hdr(upgrade) -m found }"});
   }
 
-  void write_forwarded_headers() {
-    const bool has_trusted = !options_.trusted.empty();
-    line({"# With underscores too: CGI and its heirs cannot tell them from dashes."});
-    line({"http-request del-header '^(x[-_]forwarded[-_]|x[-_]real[-_]ip$|forwarded$)' -m reg",
-          has_trusted ? " unless shoal_trusted" : ""});
-    // This helper adds a header unless a trusted peer has supplied it. The `del-header` rule above has already removed
-    // the values that untrusted peers sent.
-    const auto add = [&](std::string_view name, std::string_view value, const std::string& condition = {}) {
-      const std::string all = condition + (has_trusted ? " !{ req.fhdr(" + std::string(name) + ") -m found }" : "");
-      line({"http-request add-header ", name, " ", value, all.empty() ? "" : " if", all});
-    };
-    if (has_trusted) {
-      add("X-Real-IP", "%[req.hdr_ip(X-Forwarded-For,-1)]", " { req.hdr_ip(X-Forwarded-For,-1) -m found }");
-      line({R"(http-request replace-header X-Forwarded-For (.*) '\1, %[src]')"});
-    }
-    add("X-Real-IP", "%[src]");
-    // Copying the address is cheaper than formatting it again.
-    add("X-Forwarded-For", has_trusted ? "%[src]" : "%[req.fhdr(X-Real-IP)]");
-    add("X-Forwarded-Proto", "%[ssl_fc,iif(https,http)]");
-    add("X-Forwarded-Host", "%[req.fhdr(host)]");
-    line({"# The port that the client has named, which differs from the listener's behind a port mapping."});
-    line({"acl shoal_names_port req.fhdr(host) -m reg :[0-9]+$"});
-    add("X-Forwarded-Port", "%[req.fhdr(host),field(-1,:)]", " shoal_names_port");
-    if (has_trusted) add("X-Forwarded-Port", "443", " { req.hdr(X-Forwarded-Proto) -i https }");
-    add("X-Forwarded-Port", "%[ssl_fc,iif(443,80)]", " !shoal_names_port");
-    line({"http-request add-header X-Request-ID %[uuid] unless { req.fhdr(X-Request-ID) -m found }"});
-  }
-
   void write_redirect() {
-    line({kReadHost, " unless { ssl_fc }"});
     line({"acl shoal_has_certificate var(txn.shoal_host),map_str(", files_.https_map, ") -m found"});
     line({"acl shoal_has_certificate ", kToWildcard, ",map_str(", files_.https_map, ") -m found"});
+    line({"http-request set-var(txn.shoal_lacks_tls) bool(true) if !{ ssl_fc } shoal_has_certificate",
+          " !{ req.hdr(x-forwarded-proto) -i https }"});
+    constexpr std::string_view kLacksTls = "{ var(txn.shoal_lacks_tls) -m found }";
     if (options_.has_lua) {
-      line({"http-request lua.shoal_find_plain_route if shoal_has_certificate !{ req.hdr(x-forwarded-proto) -i https }",
-            " { str(:plain/),map_beg(", files_.route_map, ") -m found }"});
+      line({"http-request lua.shoal_find_plain_route if ", kLacksTls, " { str(:plain/),map_beg(", files_.route_map,
+            ") -m found }"});
     }
-    const auto redirect = [this](std::string_view port, std::string_view condition) {
-      line({"http-request redirect code 308 location https://%[var(txn.shoal_host)]", port,
-            "%[pathq] if shoal_has_certificate !{ req.hdr(x-forwarded-proto) -i https }", condition,
-            " !{ var(txn.shoal_stays_plain) -m found }",
+    const auto redirect = [&](std::string_view port, std::string_view condition) {
+      line({"http-request redirect code 308 location https://%[var(txn.shoal_host)]", port, "%[pathq] if ", kLacksTls,
+            condition, " !{ var(txn.shoal_stays_plain) -m found }",
             options_.answers_challenges ? " !{ var(txn.shoal_token) -m found }" : ""});
     };
     // Redirect to our non-standard HTTPS port only if the Host header has a port. Otherwise the client connected to
     // port 80, presumably through a port mapping, and we assume that 443 is mapped too.
     if (const std::uint16_t port = options_.https.value_or(Endpoint{}).port; port != 443) {
-      redirect(":" + std::to_string(port), " { req.fhdr(host) -m sub : }");
+      redirect(":" + std::to_string(port), " { var(txn.shoal_authority) -m sub : }");
     }
     redirect("", "");
   }
 
   void write_lookup() {
     line({"# The longest prefix among the host's routes, else its wildcard's, else the default route."});
-    line({kReadHost});
     line({"http-request set-var(txn.shoal_path) path"});
     for (const std::string_view host : Parts{"var(txn.shoal_host)", kToWildcard, "str(*)"}) {
       line({"http-request set-var(txn.shoal_route) ", host, ",concat(,txn.shoal_path,/?),map_beg(", files_.route_map,
@@ -465,6 +480,7 @@ class ConfigText : private ConfigLines {
     line({"timeout client 1h"});
     write_catch_up_rules();
     rules_.write_response_rules();
+    line({kReadHost});
     write_lookup();
     rules_.write_request_rules(false);
     write_switch();
@@ -493,8 +509,8 @@ class ConfigText : private ConfigLines {
   }
 
   void write_backend(const std::string& name) {
-    section({"backend ", name, " from shoal_service"});
     const std::string own = lines_of_backend(lines_, name);
+    section({"backend ", name, " from ", service_defaults(options_.is_for_editing || !own.empty())});
     const std::string all = std::string(lines_for(lines_, "defaults")).append("\n").append(own);
     write_delivery_limit(own);
     user_lines(own);

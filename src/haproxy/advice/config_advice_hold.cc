@@ -123,6 +123,12 @@ class SectionHolds {
     return found == counts.end() ? std::string_view() : found->backend->section->name;
   }
 
+  static bool may_bypass_hold(const ConfigLine& allow) {
+    const bool spares_held_requests = allow.word(2) == "if" && allow.text().ends_with(kNeedsNoHold) &&
+                                      !allow.mentions("||") && word_after(allow, "or").empty();
+    return !spares_held_requests && !allow.mentions("txn.shoal_backend");
+  }
+
   void find_holds() {
     std::set<Stage> ended;  // In these stages, an earlier `allow` or `accept` lets some requests bypass any later hold.
     for (std::size_t i = 0; i < lines_.size(); ++i) {
@@ -131,8 +137,7 @@ class SectionHolds {
       if (line.word(0) == "acl" && !counted_in(line).empty()) counting_acls_.emplace(line.word(1), counted_in(line));
       if (ended.contains(stage) || (stage != Stage::kContent && (stage != Stage::kRequest || !is_http_))) continue;
       const std::size_t action = stage == Stage::kContent ? 2 : 1;
-      if ((line.word(action) == "allow" || line.word(action) == "accept") && !line.mentions("txn.shoal_backend"))
-        ended.insert(stage);
+      if (is_one_of(line.word(action), "allow accept") && may_bypass_hold(line)) ended.insert(stage);
       const std::string_view backend = held_backend(line, action);
       if (backend.empty()) continue;
       if (stage == Stage::kContent && !std::exchange(has_delay_, true)) {

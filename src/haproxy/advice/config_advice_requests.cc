@@ -55,7 +55,9 @@ void review_deadly_requests(ConfigReview& review, const ReviewedBackend& backend
   constexpr const char* kOneRetryFails = "a request then also fails if it cannot connect to two servers in a row";
   if (!has_word(retry_on, "empty-response") && !has_word(retry_on, kAllErrors)) return;
   const ConfigSection& section = *backend.section;
-  const ConfigLine* const limit = review.config.find(section, "tcp-response content lua.shoal_last_try");
+  const ConfigLine* limit = review.config.find(section, "tcp-response content lua.shoal_last_try");
+  // `shoal proxy` writes the rule in another form.
+  if (limit == nullptr) limit = review.config.find(section, "tcp-response content lua.shoal_no_response");
   const bool has_last_try = limit != nullptr && section.has(*limit);
   if (const std::string_view filter = last_try.filter_of(backend); has_last_try && !filter.empty()) {
     review.report(kLastTryLeaks, section, *limit, {filter})

@@ -17,6 +17,8 @@ inline constexpr std::string_view kSteeringLine = "set-var proc.shoal_hold_until
 inline constexpr std::string_view kIsEmpty = "{ nbsrv le 1 } { be_conn_free eq 0 } !{ stopping }";
 /// Matches while the sidecar is still restoring servers after a start or reload.
 inline constexpr std::string_view kIsFilling = "{ var(proc.shoal_hold_until) -m int gt 0 }";
+/// Matches only requests that the hold does not apply to, so an `allow` that ends with it may come before the hold.
+inline constexpr std::string_view kNeedsNoHold = "!{ be_conn_free eq 0 } !{ var(proc.shoal_hold_until) -m int gt 0 }";
 /// Limits the waiting requests per backend, because each counts against HAProxy's global `maxconn` (8,000 in
 /// packaging/haproxy.cfg).
 inline constexpr std::string_view kHasRoom = "{ be_conn lt 1000 }";

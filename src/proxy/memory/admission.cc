@@ -10,7 +10,7 @@
 namespace shoal::proxy {
 namespace {
 
-// A backend may always have this many requests. Up to that number, each rule ends at its first comparison.
+// A backend with so few requests needs no base.
 constexpr std::uint64_t kFreeRequests = 16;
 // An idle websocket over TLS was measured at a tenth to a fourteenth of a stalled download, and a plain one at a
 // fortieth.
@@ -27,32 +27,33 @@ constexpr std::string_view kNoteRefusal =
     "{ be_name,set-var(txn.shoal_full) -m found } "
     "{ date,concat(/,txn.shoal_full),set-var(proc.shoal_refusal) -m found }";
 
-std::string is_busy() { return "{ be_conn gt " + std::to_string(kFreeRequests) + " }"; }
-
 /// Writes the rule that refuses the requests that match `kind` if the load exceeds the base by more than the amount
 /// that the converters `plus_room` add.
-void write_request_limit(std::string_view kind, std::string_view plus_room, ConfigLines& out) {
+void write_request_limit(const MemoryBudget& budget, std::string_view kind, std::string_view plus_room,
+                         ConfigLines& out) {
   // The rule subtracts the load from the limit, because HAProxy 2.6 reports an overflow if it adds negative numbers.
   // The sidecar cannot update an old process, which gets only a last request on each connection anyway.
-  out.line({"http-request return status 503 default-errorfiles if ", is_busy(), " { be_conn,neg", plus_room, " lt 0 } ",
-            kind, "!{ stopping } { be_name,table_conn_cur(shoal_load),mul(", std::to_string(kStreamsPerRequest - 1),
-            "),div(", std::to_string(kStreamsPerRequest), ")", plus_room, ",set-var(txn.shoal_limit) -m found }",
+  out.line({"http-request return status 503 default-errorfiles if ", is_busy(budget), " { be_conn,neg", plus_room,
+            " lt 0 } ", kind, "!{ stopping } { be_name,table_conn_cur(shoal_load),mul(",
+            std::to_string(kStreamsPerRequest - 1), "),div(", std::to_string(kStreamsPerRequest), ")", plus_room,
+            ",set-var(txn.shoal_limit) -m found }",
             " { be_name,table_gpt0(shoal_load),add(txn.shoal_limit),set-var(txn.shoal_limit) -m found }",
             " { be_conn,sub(txn.shoal_limit) gt 0 } ", kNoteRefusal});
 }
 
-void write_response_limit(std::string_view counter, ConfigLines& out) {
+void write_response_limit(const MemoryBudget& budget, std::string_view counter, ConfigLines& out) {
   const std::string large = "be_name,concat(" + std::string(kLarge) + ")";
   const std::string track = "http-response track-" + std::string(counter) + " ";
-  out.line({track, "be_name table shoal_load if ", is_busy(), " { status 101 }"});
+  out.line({track, "be_name table shoal_load if ", is_busy(budget), " { status 101 }"});
   // An older HAProxy keeps its copy of the request, which fills a whole buffer, until the event stream ends.
-  out.lines({".if version_atleast(3.4)",
-             track + "be_name table shoal_load if " + is_busy() + " { res.hdr(content-type) -m beg text/event-stream }",
-             ".endif"});
-  out.line({track, large, " table shoal_load if ", is_busy(), " ", kIsLarge});
+  out.lines(
+      {".if version_atleast(3.4)",
+       track + "be_name table shoal_load if " + is_busy(budget) + " { res.hdr(content-type) -m beg text/event-stream }",
+       ".endif"});
+  out.line({track, large, " table shoal_load if ", is_busy(budget), " ", kIsLarge});
   // A client could take a 503 to mean that its request has had no effect, so only a GET gets that status.
   for (const auto& [status, method] : {std::pair{"503", "{ method GET }"}, std::pair{"502", "!{ method GET HEAD }"}}) {
-    out.line({"http-response return status ", status, " default-errorfiles if ", is_busy(),
+    out.line({"http-response return status ", status, " default-errorfiles if ", is_busy(budget),
               " { be_conn,sub(proc.shoal_room) gt 0 } ", method, " ", kIsLarge, " { ", large,
               ",table_gpt0(shoal_load),add(proc.shoal_room),set-var(txn.shoal_limit) -m found } { ", large,
               ",table_conn_cur(shoal_load),sub(txn.shoal_limit) gt 0 } ", kNoteRefusal});
@@ -75,6 +76,10 @@ std::uint64_t weight_of_streams(const BackendLoad& load) {
 
 }  // namespace
 
+std::string is_busy(const MemoryBudget& budget) {
+  return "{ be_conn gt " + std::to_string(budget.room(budget.bytes)) + " }";
+}
+
 void write_memory_limits(const MemoryBudget& budget, ConfigLines& out) {
   out.line({"# These follow from proxy.memory_limit, which is ", mebibytes_text(budget.bytes), "."});
   out.lines({".if version_atleast(3.0)", "tune.buffers.limit " + std::to_string(budget.buffers_max()), ".else",
@@ -88,10 +93,11 @@ void write_memory_limits(const MemoryBudget& budget, ConfigLines& out) {
 void write_admission_rules(const MemoryBudget& budget, std::string_view counter, ConfigLines& out) {
   out.line({"# A backend gets no more requests than fit into memory. shoal updates gpt0 and proc.shoal_room."});
   const std::string plus_room = ",add(proc.shoal_room)";
-  if (counter.empty()) return write_request_limit("", plus_room, out);
-  write_request_limit("!METH_GET !{ req.hdr(content-length),add(0) le 65536 } ", plus_room, out);
-  write_request_limit("", plus_room + plus_room + ",add(" + std::to_string(2 * budget.room(budget.bytes)) + ")", out);
-  write_response_limit(counter, out);
+  if (counter.empty()) return write_request_limit(budget, "", plus_room, out);
+  write_request_limit(budget, "!METH_GET !{ req.hdr(content-length),add(0) le 65536 } ", plus_room, out);
+  write_request_limit(budget, "", plus_room + plus_room + ",add(" + std::to_string(2 * budget.room(budget.bytes)) + ")",
+                      out);
+  write_response_limit(budget, counter, out);
 }
 
 void write_admission_table(ConfigLines& out) {

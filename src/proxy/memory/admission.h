@@ -28,6 +28,8 @@
 
 namespace shoal::proxy {
 
+/// Returns the condition without which none of a backend's rules applies: it has more requests than the lowest room.
+[[nodiscard]] std::string is_busy(const MemoryBudget& budget);
 /// Writes the budget's lines for the section `global`.
 void write_memory_limits(const MemoryBudget& budget, ConfigLines& out);
 /// Writes the rules for each service's backend. `counter` is a sticky counter that the user's lines leave free, such as

@@ -49,8 +49,10 @@ ZERO_FAILURE = "churn etcd_walk hand_over many_services old_process reload zero_
 # Each of these suites also runs the tests of these subjects, whose home is elsewhere.
 AGAIN = {
     # The tests of ACME are repeated because lego's flags and files differ between versions.
-    "newest": [*ZERO_FAILURE, "acme_challenges", "acme_recovery", "inheritance", "option_bounds"],
-    "experimental": "answers first_https hand_over many_services memory option_bounds reference zero_drop".split(),
+    "newest": [*ZERO_FAILURE, "acme_challenges", "acme_recovery", "delivery_limit", "inheritance", "option_bounds"],
+    # HAProxy 3.4 applies the header options by itself, and older versions do so with Lua.
+    "experimental": """answers auth_connections delivery_limit first_https hand_over many_services memory option_bounds
+        reference route_options session_tickets short_path zero_drop""".split(),
     # Together these cover most of src/app, which unit tests do not reach.
     "sanitized": """attach certificates etcd_sidecar option_bounds reread rotation route_peers share_stops
         status""".split(),

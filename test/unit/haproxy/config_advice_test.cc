@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "base/rng.h"
+#include "haproxy/advice/shipped_rules.h"
 #include "support/source_path.h"
 
 namespace config_advice_test {
@@ -515,6 +516,8 @@ TEST_CASE("whatever sees the empty backend after a reload is reported") {
       // because requests that an old HAProxy process forwards after a reload bypass that frontend.
       {with_frontend("http-request" + start_hold, no_hold), "has no hold"},
       {no_hold + "http-request allow if LOCALHOST\nhttp-request" + hold_rule, "has no hold"},
+      {no_hold + "http-request allow if LOCALHOST || " + std::string(kNeedsNoHold) + "\nhttp-request" + hold_rule,
+       "no hold comes before it"},
       {with_frontend("use_backend sorry if { str(shoal),nbsrv lt 1 }"), "`nbsrv` of the backend shoal"},
       {with_frontend("use_backend sorry if { str(other),nbsrv lt 1 }"), ""},
       {with_frontend("use_backend sorry if { path,map(/m),nbsrv() lt 1 }"), "of the backend that it computes"},

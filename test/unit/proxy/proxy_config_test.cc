@@ -43,6 +43,27 @@ TEST_CASE("A user's lines stand in their sections, and one backend's in no other
   CHECK_FALSE(contains(section(text, "backend web "), "leastconn"));
 }
 
+TEST_CASE("Only a backend without the user's lines ends its rules early") {
+  const std::string text = text_of({{"backend.api", "http-request deny"}});
+  CHECK(contains(text, "backend web from shoal_plain_service"));
+  CHECK(contains(text, "backend api from shoal_service"));
+  CHECK(contains(section(text, "defaults shoal_plain_service"), "http-request allow if !"));
+  CHECK_FALSE(contains(section(text, "defaults shoal_service"), "http-request allow if !"));
+  CHECK(contains(text_of({{"backend", "http-request deny"}}), "backend web from shoal_service"));
+  CHECK(contains(text_of({{"sections", "backend own from shoal_service"}}), "defaults shoal_service"));
+}
+
+TEST_CASE("The caches of HAProxy's threads share a small part of the budget") {
+  const auto cache_of = [](std::uint64_t processors, const Lines& lines) {
+    const ConfigOptions options{.files = Files("/state"), .memory_bytes = 512 * kMebibyte, .processors = processors};
+    return section(config_template(options, lines, {}), "global");
+  };
+  CHECK(contains(cache_of(1, {}), "hot-size 8388608"));
+  CHECK(contains(cache_of(8, {}), "hot-size 2097152"));
+  CHECK(contains(cache_of(64, {}), "hot-size 524288"));
+  CHECK(contains(cache_of(64, {{"global", "nbthread 4"}}), "hot-size 4194304"));
+}
+
 TEST_CASE("Clients without SNI are refused, unless there is a default certificate") {
   ConfigOptions options{.files = Files("/state"), .https = Endpoint{{}, 443}};
   CHECK(contains(config_template(options, {}, {}), "ssl crt-list /state/crt.list strict-sni"));
@@ -63,12 +84,12 @@ TEST_CASE("Only the proxy's own challenges skip the user's rules, unless HAProxy
 }
 
 TEST_CASE("A request reaches at most two workers, also beside a user's own tcp-response rules") {
-  CHECK(contains(section(text_of({}), "backend web "), "lua.shoal_last_try"));
+  CHECK(contains(section(text_of({}), "backend web "), "lua.shoal_no_response"));
   CHECK_FALSE(contains(text_of({}), "retries 1"));
   const std::string text = text_of({{"backend.api", "tcp-response inspect-delay 1s"}});
   CHECK_FALSE(contains(section(text, "backend api "), "inspect-delay 24d"));
   CHECK(contains(section(text, "backend api "), "retries 1"));
-  CHECK(contains(section(text, "backend web "), "lua.shoal_last_try"));
+  CHECK(contains(section(text, "backend web "), "lua.shoal_no_response"));
   CHECK_FALSE(contains(section(text, "backend web "), "retries 1"));
 }
 
@@ -76,12 +97,12 @@ TEST_CASE("A filter takes the last try from the backends whose requests pass it"
   for (const char* place : {"defaults", "frontend", "backend", "backend.web"}) {
     for (const char* filter : {"compression algo gzip", "\thttp-request  cache-use pages", "filter bwlim-out a"}) {
       const std::string text = text_of({{place, filter}});
-      CHECK_FALSE(contains(section(text, "backend web "), "lua.shoal_last_try"));
+      CHECK_FALSE(contains(section(text, "backend web "), "lua.shoal_no_response"));
       CHECK(contains(section(text, "backend web "), "retries 1"));
-      CHECK(contains(section(text, "backend api "), "lua.shoal_last_try") == (std::string(place) == "backend.web"));
+      CHECK(contains(section(text, "backend api "), "lua.shoal_no_response") == (std::string(place) == "backend.web"));
     }
   }
-  CHECK(contains(text_of({{"frontend", "# compression algo gzip"}}), "lua.shoal_last_try"));
+  CHECK(contains(text_of({{"frontend", "# compression algo gzip"}}), "lua.shoal_no_response"));
 }
 
 TEST_CASE("A user's use_backend comes behind every http-request and before the routes, with its condition whole") {
