@@ -237,6 +237,10 @@ class ConfigText : private ConfigLines {
           "    # A request's or a response's headers have to fit."});
     if (!mentions(lines_for(lines_, "global"), "tune.bufsize"))
       line({"tune.maxrewrite ", adds_tokens ? "16384" : "8192"});
+    std::uint64_t threads = options_.processors;
+    if (std::uint64_t set = 0; haproxy::parse_number(global_value(lines_, "nbthread"), set)) threads = set;
+    lines(
+        {".if version_atleast(2.8)", "tune.memory.hot-size " + std::to_string(budget_.cache_bytes(threads)), ".endif"});
   }
 
   [[nodiscard]] bool has_page(std::string_view name) const { return options_.inputs.pages.contains(name); }

@@ -104,6 +104,7 @@ struct ConfigOptions {
   bool expects_proxy_protocol = false;
   Inputs inputs{};
   std::uint64_t memory_bytes = 0;  // This is the budget from proxy.memory_limit, or zero.
+  std::uint64_t processors = 1;    // HAProxy has a thread for each, unless the user's lines set `nbthread`.
 };
 
 /// A copy for editing has no budget, because it runs with a plain sidecar, which would not update the limits.

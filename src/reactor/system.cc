@@ -5,6 +5,7 @@
 #include <net/if.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <sched.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -50,6 +51,13 @@ std::string hostname() {
   const std::string_view full(name);
   const std::string_view first = full.substr(0, full.find('.'));
   return first.empty() ? "localhost" : std::string(first);
+}
+
+std::uint64_t processor_count() {
+  cpu_set_t allowed;
+  // The call fails if the machine has more processors than the set can hold.
+  if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return CPU_SETSIZE;
+  return static_cast<std::uint64_t>(CPU_COUNT(&allowed));
 }
 
 Result<IpAddress> local_address_towards(const Endpoint& to) {

@@ -29,6 +29,9 @@ void fill_with_entropy(MutableBytes out);
 /// Cut at the first dot; "localhost" when there is none.
 [[nodiscard]] std::string hostname();
 
+/// Returns the number of processors on which this process and its children may run.
+[[nodiscard]] std::uint64_t processor_count();
+
 /// Our address on the way to `to`. Sends nothing.
 [[nodiscard]] Result<IpAddress> local_address_towards(const Endpoint& to);
 /// The same without words, so without allocating; errno has the reason.

@@ -175,7 +175,8 @@ Result<void> find_haproxy(config::Config& config) {
   choose_withheld_variables(config);
   const HaproxyProgram program = HaproxyProgram::find(config.haproxy);
   if (program.path.empty()) return Error{kExitNoProgram, "there is no haproxy in PATH" + std::string(kHowToGet)};
-  if (haproxy::parse_version(program.version).value_or(kOldest) < kOldest) {
+  const haproxy::Version version = haproxy::parse_version(program.version).value_or(kOldest);
+  if (version < kOldest) {
     return Error{kExitUnavailable, "the haproxy in PATH is " + program.version + std::string(kHowToGet)};
   }
   if (config.proxy.https && !program.has_tls) {
@@ -184,6 +185,8 @@ Result<void> find_haproxy(config::Config& config) {
   config.proxy.has_lua = program.has_lua;
   config.proxy.has_tls = program.has_tls;
   config.haproxy.command = {program.path, "-W", "-db", "-f", config.haproxy.config_file};
+  // An older HAProxy lacks tune.memory.hot-size. With this flag, it keeps its free buffers in a pool for all threads.
+  if (version < haproxy::Version{2, 8}) config.haproxy.command.emplace_back("-dMglobal");
   return {};
 }
 

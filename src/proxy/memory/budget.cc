@@ -21,6 +21,11 @@ constexpr std::uint64_t kConnectionBytes = 32 * std::uint64_t{1024};
 constexpr std::uint64_t kUploadsPerBudget = 120;
 constexpr std::uint64_t kH2StreamsMin = 32;
 constexpr std::uint64_t kH2StreamsMax = 250;
+// HAProxy's own size for a thread's cache holds only six buffers. The others go back to the kernel, and cost page
+// faults when they are needed again. All caches together may take this part of the budget.
+constexpr std::uint64_t kCachesPerBudget = 32;
+constexpr std::uint64_t kCacheBytesMin = kMebibyte / 2;
+constexpr std::uint64_t kCacheBytesMax = 8 * kMebibyte;
 constexpr std::uint64_t kUnlimited = UINT64_MAX;
 
 /// Returns the number that follows `key`, or kUnlimited if there is none. A cgroup without a limit has the word "max".
@@ -73,6 +78,11 @@ std::uint64_t MemoryBudget::buffers_max_before_version_3() const {
 
 std::uint64_t MemoryBudget::h2_streams_max() const {
   return std::clamp(bytes / kUploadsPerBudget / buffer_bytes, kH2StreamsMin, kH2StreamsMax);
+}
+
+std::uint64_t MemoryBudget::cache_bytes(std::uint64_t threads) const {
+  if (bytes == 0) return kCacheBytesMax;
+  return std::clamp(bytes / kCachesPerBudget / std::max<std::uint64_t>(threads, 1), kCacheBytesMin, kCacheBytesMax);
 }
 
 std::uint64_t default_budget_bytes(const FileReader& read) {

@@ -41,6 +41,8 @@ struct MemoryBudget {
   /// Returns the number of streams per HTTP/2 connection for HAProxy 3.1 and newer, where a single upload may fill one
   /// buffer for each stream that its connection could have.
   [[nodiscard]] std::uint64_t h2_streams_max() const;
+  /// Returns the value for tune.memory.hot-size, which is how much free memory each of HAProxy's threads keeps.
+  [[nodiscard]] std::uint64_t cache_bytes(std::uint64_t threads) const;
 };
 
 /// Returns the text of a file, or an empty string if it cannot be read.

@@ -15,6 +15,7 @@
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/mounts.h"
+#include "reactor/system.h"
 #include "route/proxy_map.h"
 
 namespace shoal::app {
@@ -112,7 +113,8 @@ proxy::ConfigOptions config_options(const config::Config& config, const proxy::I
           .answers_challenges = !config.acme.email.empty(),
           .expects_proxy_protocol = settings.expects_proxy_protocol,
           .inputs = inputs,
-          .memory_bytes = settings.memory_limit ? *settings.memory_limit : proxy::default_budget_bytes(kernel_text)};
+          .memory_bytes = settings.memory_limit ? *settings.memory_limit : proxy::default_budget_bytes(kernel_text),
+          .processors = reactor::processor_count()};
 }
 
 route::Router::Rules router_rules(const config::Config& config) {
