@@ -88,7 +88,8 @@ std::string_view ColdStart::obstacle(const Progress& progress, const RouteServic
   if (progress.awaits_routes || core_.shares().is_awaited()) return "another member has not sent its routes or rules";
   // The routes cannot become current while the sidecar waits for an etcd that is unreachable.
   const bool may_publish = config_.etcd.endpoints.empty() || progress.etcd == Etcd::kRead;
-  if (progress.is_reloading || (may_publish && !routes.is_current())) return "HAProxy does not have the routes yet";
+  const bool awaits_reload = progress.is_reloading || progress.expects_reload;
+  if (awaits_reload || (may_publish && !routes.is_current())) return "HAProxy does not have the routes yet";
   return are_servers_current() ? "" : "HAProxy does not have the servers yet";
 }
 

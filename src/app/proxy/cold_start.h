@@ -29,6 +29,8 @@ class ColdStart {
     Etcd etcd = Etcd::kAbsent;
     bool awaits_routes = false;  // True while routes are being fetched from other proxies.
     bool is_reloading = false;
+    // True while a file is prepared for a reload. That file may have the servers from before the news.
+    bool expects_reload = false;
   };
 
   /// All arguments must outlive this object.

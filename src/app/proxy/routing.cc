@@ -137,7 +137,8 @@ void Routing::poll(bool awaits_etcd) {
 
 void Routing::follow_cold_start(ColdStart::Etcd etcd) {
   if (is_closed_ || cold_start_ == nullptr) return;
-  cold_start_->poll({etcd, peers_.is_catching_up(), is_reloading()}, *route_service_);
+  const bool expects_reload = reloads_ != nullptr && reloads_->expects_reload();
+  cold_start_->poll({etcd, peers_.is_catching_up(), is_reloading(), expects_reload}, *route_service_);
 }
 
 void Routing::on_hangup() {
