@@ -1,9 +1,10 @@
-"""Compares `shoal proxy`, Traefik and Caddy with the same routes, workers and certificate. A bare HAProxy is the
-baseline. Run this benchmark with `test/bench/run proxy`.
+"""Runs `shoal proxy`, nginx, Traefik and Caddy with the same routes, workers and certificate. A bare HAProxy is the
+baseline. request_rates.py compares them in `test/bench/run proxy`.
 
 To time a new route, a proxy's `prepare(host, service)` first does the untimed setup. It returns a function that adds
 the route and returns the start time. The proxies are measured in turn, each with its default X-Forwarded-* headers."""
 import array
+import contextlib
 import dataclasses
 import http.client
 import json
@@ -22,11 +23,12 @@ from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
 import traefik  # noqa: E402
-from figures import cpu_ms, ratio, table, times  # noqa: E402
-from parts import staged, tried  # noqa: E402
+from figures import cpu_ms, ratio, times  # noqa: E402
+from parts import tried  # noqa: E402
 from rig import PYTHON, SHOAL, Say, Scene, accepts_tcp, check, children_of, etcd, free_port, wait_until  # noqa: E402
 
 CADDY = os.environ.get("CADDY_BIN") or "caddy"
+NEW_HAPROXY = os.environ.get("NEW_HAPROXY_BIN") or "/nowhere/NEW_HAPROXY_BIN"
 LATE_WORKER = [PYTHON, os.path.join(os.path.dirname(os.path.abspath(__file__)), "late_worker.py")]
 PLAIN_HOST = "app.example.com"
 TLS_HOST = "localhost"  # wrk sends its URL's host as SNI, so the name must resolve to this machine.
@@ -45,10 +47,27 @@ http {{
     server {{
         {listen}
         location / {{ return 200 "known"; }}
+        location = /large {{ root .; }}
         # These locations serve route_options.py.
         location = /site {{ return 200 $http_x_site; }}
         location = /page {{ root .; default_type text/html; }}
         location = /auth {{ if ($http_authorization = "") {{ return 401; }} add_header X-User alice; return 204; }}
+    }}
+}}
+"""
+NGINX_PROXY = """user root; daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}
+http {{
+    client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
+    access_log {log}; keepalive_requests 100000000;
+    upstream site {{ server 127.0.0.1:{worker}; keepalive 64; keepalive_requests 100000000; }}
+    server {{
+        listen 127.0.0.1:{http}; listen 127.0.0.1:{https} ssl http2;
+        ssl_certificate {certificate}; ssl_certificate_key {key};
+        location / {{
+            proxy_pass http://site; proxy_http_version 1.1; proxy_max_temp_file_size 0;
+            proxy_set_header Connection ""; proxy_set_header Host $host;
+            proxy_set_header X-Forwarded-For $remote_addr; proxy_set_header X-Forwarded-Proto $scheme;
+        }}
     }}
 }}
 """
@@ -59,7 +78,7 @@ BARE = """defaults
     timeout server 60s
 frontend www
     bind 127.0.0.1:{http}
-    bind 127.0.0.1:{https} ssl crt {pem}
+    bind 127.0.0.1:{https} ssl crt {pem} alpn h2,http/1.1
     {log}
     default_backend site
 backend site
@@ -85,6 +104,7 @@ def start_site(scene: Scene) -> Site:
     pathlib.Path(scene.path("nginx.conf")).write_text(NGINX.format(listen=listen))
     rows = "".join(f'<tr><td><a href="/items/{number * 7919}">Item {number}</a></td></tr>\n' for number in range(200))
     pathlib.Path(scene.path("page")).write_text(rows[:8000])
+    pathlib.Path(scene.path("large")).write_bytes(bytes(100_000))
     scene.run("nginx", ["nginx", "-e", "stderr", "-p", scene.dir, "-c", "nginx.conf"])
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{ports[HOSTS[-1]]}"), 10, "nginx listens")
     certificate, key = etcd.Certificates(scene, "tls").server
@@ -140,7 +160,7 @@ class Proxy:
 
 
 class Shoal(Proxy):
-    title, program = "`shoal proxy`", SHOAL
+    title, program, haproxy = "`shoal proxy`", SHOAL, "haproxy"
 
     def start(self) -> int:
         self._gossip = f"127.0.0.1:{free_port()}"
@@ -154,7 +174,8 @@ class Shoal(Proxy):
             self.program, "proxy", "--bind", self._gossip, "--control-socket", "off", *self.flags(),
             "--proxy-http", f"127.0.0.1:{self.http}", "--proxy-https", f"127.0.0.1:{self.https}",
             "--proxy-dir", self.dir / "state", "--proxy-certificates", self.dir / "pem",
-            f"--proxy-access-log={str(self.access_log).lower()}"], env={"PATH": os.environ["PATH"]})
+            f"--proxy-access-log={str(self.access_log).lower()}"],
+            env={"PATH": f"{os.path.dirname(shutil.which(self.haproxy) or '')}:{os.environ['PATH']}"})
         wait_until(lambda: accepts_tcp(f"127.0.0.1:{self.http}"), 20, "shoal proxy listens")
         tasks = [self.site.scene.run(f"{self.name}-{host}", [*self._task(host), "--attach", port], env={})
                  for host, port in self.site.ports.items()]
@@ -270,20 +291,41 @@ class Bare(Proxy):
         return int(self.site.scene.run(self.name, [self.program, "-db", "-f", self.dir / "haproxy.cfg"]).pid)
 
 
-KINDS = (Shoal, Bare, Traefik, Caddy)
+class NewShoal(Shoal):
+    haproxy = NEW_HAPROXY
+
+
+class NewBare(Bare):
+    program = NEW_HAPROXY
+
+
+class Nginx(Proxy):
+    """Runs one nginx process that sends every request to one worker. Routes cannot be added."""
+    title, program = "nginx", "nginx"
+
+    def start(self) -> int:
+        (self.dir / "nginx.conf").write_text(NGINX_PROXY.format(
+            http=self.http, https=self.https, certificate=self.site.certificate, key=self.site.key,
+            worker=self.site.ports[PLAIN_HOST], log="access.log" if self.access_log else "off"))
+        return int(self.site.scene.run(self.name, ["nginx", "-e", "stderr", "-p", self.dir, "-c", "nginx.conf"]).pid)
+
+
+KINDS = (Shoal, Bare, Nginx, Traefik, Caddy)
 Proxies = dict[type[Proxy], Proxy]
 Samples = dict[type[Proxy], list[float | None]]  # None marks a failed round.
 
 
 def why_not_here(kind: type[Proxy]) -> str:
     """Returns the reason why the proxy cannot run on this machine, or "" if it can."""
-    if not shutil.which(kind.program):
-        return f"no `{os.path.basename(kind.program)}` here"
+    for program in (kind.program, *([kind.haproxy] if issubclass(kind, Shoal) else [])):
+        if not shutil.which(program):
+            return f"no `{os.path.basename(program)}` here"
     return "no network namespace here" if kind in (Traefik, Caddy) and traefik.has_way_out() else ""
 
 
 def start_all(site: Site, quick: bool, access_log: bool) -> Proxies:
-    started = {kind: tried(kind, lambda kind=kind: kind(site, access_log)) for kind in KINDS if not why_not_here(kind)}
+    started = {kind: tried(kind, lambda kind=kind: kind(site, access_log))
+               for kind in (*KINDS, NewShoal, NewBare) if not why_not_here(kind)}
     time.sleep(1 if quick else 5)  # Let the proxies settle, and let old HAProxy processes exit after their reloads.
     return {kind: proxy for kind, proxy in started.items() if proxy}
 
@@ -333,16 +375,29 @@ def plain_target(proxy: Proxy, has_tls: bool) -> list[str]:
             ["-H", f"Host: {PLAIN_HOST}", f"http://127.0.0.1:{proxy.http}/"])
 
 
-def requests_per_cpu_second(proxy: Proxy, has_tls: bool, seconds: int) -> float:
-    return rate_under_wrk(family(proxy.pid), plain_target(proxy, has_tls), seconds)
+def version_of(haproxy: str) -> str:
+    said = subprocess.run([haproxy, "-v"], capture_output=True, text=True, check=True).stdout
+    return said.split()[2].partition("-")[0]
+
+
+def run_load(pids: list[int], command: list[str], seconds: int) -> tuple[str, float]:
+    """Returns the command's output, and the CPU-seconds that `pids` have used meanwhile. A process that ends before
+    the command does is not counted."""
+    def used() -> dict[int, float]:
+        found = {}
+        for pid in pids:
+            with contextlib.suppress(OSError):
+                found[pid] = cpu_ms(pid)
+        return found
+    before = used()
+    done = subprocess.run(command, capture_output=True, text=True, timeout=seconds + 20, check=False)
+    return done.stdout + done.stderr, sum(ms - before[pid] for pid, ms in used().items()) / 1000
 
 
 def rate_under_wrk(pids: list[int], target: list[str], seconds: int) -> float:
     """Runs wrk with the arguments `target`, and returns the requests per second of CPU time that `pids` have used."""
-    before = sum(map(cpu_ms, pids))
-    done = subprocess.run(["wrk", "-t1", f"-c{CONNECTIONS}", f"-d{seconds}s", *target], capture_output=True, text=True,
-                          timeout=seconds + 20, check=False)
-    return answered(done.stdout + done.stderr) / (sum(map(cpu_ms, pids)) - before) * 1000
+    report, cpu_seconds = run_load(pids, ["wrk", "-t1", f"-c{CONNECTIONS}", f"-d{seconds}s", *target], seconds)
+    return answered(report) / cpu_seconds
 
 
 def rates(values: list[float | None], baseline: list[float | None] | None = None) -> str:
@@ -361,8 +416,8 @@ def take_turns(proxies: Proxies, count: int, do: Callable[[Proxy, int], float]) 
     return found
 
 
-def row(what: str, cells: dict[type[Proxy], str | None]) -> list[str]:
-    return [what, *(why_not_here(kind) or cells.get(kind) or "failed" for kind in KINDS)]
+def row(what: str, cells: dict[type[Proxy], str | None], kinds: tuple[type[Proxy], ...] = KINDS) -> list[str]:
+    return [what, *(why_not_here(kind) or cells.get(kind) or "failed" for kind in kinds)]
 
 
 def memory_row(what: str, proxies: Proxies) -> list[str]:
@@ -371,32 +426,9 @@ def memory_row(what: str, proxies: Proxies) -> list[str]:
     return row(what, {kind: f"{mib:.0f} MiB{ratio([mib], baseline)}" for kind, mib in found.items() if mib})
 
 
-def load_row(what: str, proxies: Proxies, has_tls: bool, quick: bool) -> list[str]:
-    count, seconds = (1, 1) if quick else (5, 2)
-    found = take_turns(proxies, count, lambda proxy, _: requests_per_cpu_second(proxy, has_tls, seconds))
-    return row(what, {kind: rates(values, found.get(Shoal)) for kind, values in found.items()})
-
-
 def change_row(what: str, proxies: Proxies, count: int, names: Callable[[int], tuple[str, str]]) -> list[str]:
     """Times `count` route changes in each proxy. `names(number)` returns the host and service for each round."""
-    changing = {kind: proxy for kind, proxy in proxies.items() if kind is not Bare}
+    changing = {kind: proxy for kind, proxy in proxies.items() if kind in (Shoal, Traefik, Caddy)}
     found = take_turns(changing, count, lambda proxy, number: seconds_until_served(proxy, *names(number)))
-    return row(what, {Bare: "–", **{kind: times(values, found.get(Shoal)) for kind, values in found.items()}})
-
-
-def measured(quick: bool) -> list[str]:
-    if missing := next((program for program in ("nginx", "wrk") if not shutil.which(program)), None):
-        return [f"Not measured: no `{missing}` here."]
-    count = 2 if quick else 9
-    with staged() as scene:
-        proxies = start_all(start_site(scene), quick, access_log=False)
-        at_rest = memory_row("resident memory at rest", proxies)
-        loads = [load_row("requests per CPU-second", proxies, False, quick),
-                 load_row("with HTTPS", proxies, True, quick)]
-        after_load = memory_row("after the load", proxies)
-        services = change_row("a new service", proxies, count, lambda i: (f"service{i}.example.com", f"service{i}"))
-        routes = change_row("a new route", proxies, count, lambda i: (f"route{i}.example.com", f"service{i}"))
-    with staged() as scene:
-        proxies = start_all(start_site(scene), quick, access_log=True)
-        loads.append(load_row("HTTP with access log", proxies, False, quick))
-    return [table(["", *(kind.title for kind in KINDS)], [routes, services, *loads, at_rest, after_load])]
+    return row(what, {Bare: "–", Nginx: "–",
+                      **{kind: times(values, found.get(Shoal)) for kind, values in found.items()}})

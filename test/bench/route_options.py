@@ -120,6 +120,10 @@ class ShoalWithOptions(ShoalWithoutOptions):
         return case.shoal
 
 
+class NewShoalWithOptions(ShoalWithOptions):
+    haproxy = proxies.NEW_HAPROXY
+
+
 class TraefikWithOptions(proxies.Traefik):
     def configuration(self) -> dict[str, Any]:
         whole = super().configuration()
@@ -194,15 +198,18 @@ def without_options(site: Site, with_options: Proxy, rounds: int) -> str:
     return table(["a route without options", "HTTP", "HTTPS"], zip(compared, *columns))
 
 
-def beside_traefik(site: Site, shoal: Proxy, rounds: int) -> str:
+def beside_traefik(site: Site, shoal: proxies.Shoal, rounds: int) -> str:
     if reason := proxies.why_not_here(proxies.Traefik):
         return f"Not compared with Traefik: {reason}."
-    both, rows = [shoal, TraefikWithOptions(site, False)], []
+    shoals = [shoal, *([] if proxies.why_not_here(NewShoalWithOptions) else [NewShoalWithOptions(site, False)])]
+    compared, rows = [TraefikWithOptions(site, False), *shoals], []
     for number, (title, case) in enumerate(cases_of(site).items()):
-        ours, theirs = in_turns([(proxies.family(proxy.pid), target_of(proxy, host_of(number), case))
-                                 for proxy in both], rounds)
-        rows.append([title, rate(ours), rate(theirs), f"{paired_ratio(ours, theirs):.1f} ×"])
-    return table(["options", shoal.title, "Traefik", "shoal's lead"], rows)
+        theirs, *ours = in_turns([(proxies.family(proxy.pid), target_of(proxy, host_of(number), case))
+                                  for proxy in compared], rounds)
+        rows.append([title, rate(theirs),
+                     *(f"{rate(values)}, {paired_ratio(values, theirs):.1f} ×" for values in ours)])
+    return table(["options", "Traefik", *(f"shoal with HAProxy {proxies.version_of(one.haproxy)}" for one in shoals)],
+                 rows)
 
 
 def measured(quick: bool) -> list[str]:
