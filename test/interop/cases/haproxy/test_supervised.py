@@ -410,6 +410,8 @@ def test_a_master_that_shows_no_environment_is_recognised_by_that_of_its_worker(
     s = Supervised(scene)
     s.shoal.log.wait_for("Loading success", 10)
     leader, workers = s.leader, children_of(s.leader)
+    # An older master executes itself again after that line. Without its environment, it would start another worker.
+    hold_true(lambda: children_of(leader) == workers, 1, "the master keeps its worker")
     s.shoal.kill()
     with open(f"/proc/{leader}/stat", encoding="ascii") as f:
         env_start, env_end = map(int, f.read().split()[49:51])
