@@ -27,7 +27,8 @@ def zero(*paths):
 def delete(*paths):
     check(paths, "there is no file to delete")
     for path in paths:
-        shutil.rmtree(path) if path.is_dir() else path.unlink()
+        # A directory is moved first, because a running proxy may be replacing a file in it.
+        shutil.rmtree(path.rename(path.with_name("deleted")), ignore_errors=True) if path.is_dir() else path.unlink()
 
 
 def make_unreadable(path):
