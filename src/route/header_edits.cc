@@ -7,7 +7,7 @@
 
 #include "base/base64.h"
 #include "base/words.h"
-#include "route/option_values.h"
+#include "route/route.h"
 
 namespace shoal::route {
 namespace {

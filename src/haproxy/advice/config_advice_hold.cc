@@ -9,6 +9,7 @@
 #include "haproxy/advice/shipped_rules.h"
 #include "haproxy/config/config_words.h"
 #include "haproxy/faults.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
 namespace {

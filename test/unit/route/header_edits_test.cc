@@ -8,8 +8,6 @@
 namespace shoal::route::header_edits_test {
 namespace {
 
-using std::string_literals::operator""s;
-
 std::string encoded(const std::string& names, const std::string& headers) {
   return base64url_text(as_bytes(names + '\0')) + ":" + base64url_text(as_bytes(headers + '\0' + '\0'));
 }
@@ -28,10 +26,13 @@ TEST_CASE("a later change of a header undoes the earlier ones, as it does in the
 }
 
 TEST_CASE("a length of 240 or more takes two bytes") {
-  for (const auto& [size, length] : {std::pair{239U, "\xef"s}, {240U, "\xf0\0"s}, {1000U, "\xf8\x2f"s}}) {
+  const auto check = [](std::size_t size, const std::string& length) {
     const std::string value(size, 'x');
-    CHECK(header_edits({"+A:" + value}, false) == encoded("", "\1a"s.append(length).append(value)));
-  }
+    CHECK(header_edits({"+A:" + value}, false) == encoded("", "\1a" + length + value));
+  };
+  check(239, "\xef");
+  check(240, std::string("\xf0") + '\0');
+  check(1000, "\xf8\x2f");
 }
 
 TEST_CASE("the script keeps the changes that HAProxy's actions cannot make") {
