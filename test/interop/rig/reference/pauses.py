@@ -94,7 +94,7 @@ def silent_grpc(front):
 def idle_worker(front):
     def busy(request):
         time.sleep(0.2)
-        request.answer(204, body=b"")
+        request.answer(200, body=b"")
     clients = [front.plain.connect("idle.plain.test") for _ in range(16)]
     with ThreadPoolExecutor(len(clients)) as pool:
         # Only the later rounds can hit an idle connection to the worker, because HAProxy opens a new connection for
@@ -102,6 +102,6 @@ def idle_worker(front):
         for _ in range(3):
             path = f"idle.plain.test{Script(busy).path}"
             answers = pool.map(lambda kept: front.plain.get(path, front.headers, "POST", kept), clients)
-            failed = {answer.status for answer in answers} - {204}
+            failed = {answer.status for answer in answers} - {200}
             check(not failed, " ".join(map(str, failed)))
             time.sleep(2 * WORKER_IDLE_SECONDS)
