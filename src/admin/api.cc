@@ -136,12 +136,7 @@ bool decode(std::string_view base64, std::string& out) {
   return size.has_value();
 }
 
-std::string encode(std::string_view bytes) {
-  std::string out(base64_size(bytes.size()), '\0');
-  ByteWriter w({reinterpret_cast<std::uint8_t*>(out.data()), out.size()});
-  base64_encode(w, as_bytes(bytes));
-  return out;
-}
+std::string encode(std::string_view bytes) { return base64_text(as_bytes(bytes)); }
 
 std::string_view member_tag(const Member& member, std::string_view name) {
   for (const auto& [key, value] : member.tags) {

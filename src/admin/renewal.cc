@@ -75,10 +75,7 @@ RenewReport too_old_to_renew() {
 std::string encode_variables(std::span<const std::string_view> variables) {
   std::string all;
   for (const std::string_view variable : variables) all.append(variable).push_back('\0');
-  std::vector<std::uint8_t> memory(base64_size(all.size()));
-  ByteWriter text(memory);
-  base64_encode(text, as_bytes(all));
-  return std::string(as_text(text.written()));
+  return base64_text(as_bytes(all));
 }
 
 std::optional<std::vector<std::string>> decode_variables(std::string_view text) {

@@ -33,10 +33,15 @@ void base64_encode(ByteWriter& out, Bytes bytes) {
   }
 }
 
-std::string base64url_text(Bytes bytes) {
+std::string base64_text(Bytes bytes) {
   std::string text(base64_size(bytes.size()), '\0');
   ByteWriter writer({reinterpret_cast<std::uint8_t*>(text.data()), text.size()});
   base64_encode(writer, bytes);
+  return text;
+}
+
+std::string base64url_text(Bytes bytes) {
+  std::string text = base64_text(bytes);
   std::erase(text, '=');
   for (char& c : text) c = c == '+' ? '-' : c == '/' ? '_' : c;
   return text;

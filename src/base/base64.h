@@ -14,6 +14,7 @@ namespace shoal {
 [[nodiscard]] constexpr std::size_t base64_size(std::size_t bytes) { return (bytes + 2) / 3 * 4; }
 
 void base64_encode(ByteWriter& out, Bytes bytes);
+[[nodiscard]] std::string base64_text(Bytes bytes);
 
 /// Returns the encoding for URLs (RFC 4648 section 5), without padding.
 [[nodiscard]] std::string base64url_text(Bytes bytes);

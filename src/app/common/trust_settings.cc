@@ -33,13 +33,6 @@ std::string keyring_path(const config::Trust& settings) { return settings.dir + 
 std::string required_path(const std::string& dir) { return dir + "/required"; }
 bool is_there(const std::string& path) { return reactor::owner_of(path).has_value(); }
 
-std::string base64_text(Bytes bytes) {
-  std::array<std::uint8_t, base64_size(std::tuple_size_v<wire::Digest>)> memory{};
-  ByteWriter text(memory);
-  base64_encode(text, bytes);
-  return std::string(as_text(text.written()));
-}
-
 bool has_own_key(const Loaded& loaded) {
   return loaded.value_of("gossip.key") != nullptr || loaded.value_of("gossip.keyring_file") != nullptr;
 }

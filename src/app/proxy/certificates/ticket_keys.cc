@@ -22,10 +22,7 @@ constexpr std::size_t kTicketKeyBytes = 80;  // This size selects AES-256.
 std::string new_ticket_key() {
   std::array<std::uint8_t, kTicketKeyBytes> key{};
   reactor::fill_with_entropy(key);
-  std::array<std::uint8_t, base64_size(kTicketKeyBytes)> text{};
-  ByteWriter out(text);
-  base64_encode(out, key);
-  return {text.begin(), text.end()};
+  return base64_text(key);
 }
 
 /// Returns no key at all if the file is missing or damaged.
