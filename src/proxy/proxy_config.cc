@@ -33,8 +33,8 @@ constexpr std::string_view kIsRouted = "{ var(txn.shoal_route) -m found }";
 constexpr std::string_view kReadHost =
     "http-request set-var(txn.shoal_host) req.fhdr(host),set-var(txn.shoal_authority),lower,field(1,:),rtrim(.)";
 // These rules do what haproxy::kLastTryRule does, but run Lua only if the worker has not answered. The condition
-// on `status` waits for the response, or for the end of the connection. If the worker has reset the connection
-// already, HAProxy would forget a waiting request.
+// on `status` waits for the response, or for the end of the connection. It must not wait if the worker has already
+// reset the connection, which `bc_err` shows, because HAProxy would then never answer the request.
 constexpr std::string_view kLastTryWithoutLua =
     "tcp-response content accept if { method GET HEAD OPTIONS TRACE PUT DELETE } "
     "{ var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }\n"

@@ -47,9 +47,12 @@ class RouteRules {
  public:
   /// Says which of HAProxy's settings the user's lines leave as they are.
   struct Untouched {
-    bool stick_counters = true;     // kCountFailure needs the last of the three.
-    bool buffers = true;            // Their reserve has room for the headers that routes add.
-    bool script_per_thread = true;  // Only then can routes.lua keep its sockets.
+    // kCountFailure needs the last of HAProxy's three stick counters.
+    bool stick_counters = true;
+    // With shoal's tune.bufsize and tune.maxrewrite, the headers that a route adds always fit into the buffer.
+    bool buffers = true;
+    // routes.lua can reuse its sockets only if each thread has its own copy of the script.
+    bool script_per_thread = true;
   };
   /// `options` and `out` must outlive this object.
   RouteRules(const ConfigOptions& options, ConfigLines& out, Untouched untouched)

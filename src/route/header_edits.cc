@@ -12,7 +12,8 @@
 namespace shoal::route {
 namespace {
 
-// So much always fits into the reserve of a buffer. The script handles longer lists, and answers 431 if they do not.
+// This many bytes of headers always fit into the room that tune.maxrewrite reserves. routes.lua applies longer lists,
+// and answers 431 if they do not fit.
 constexpr std::size_t kEditBytesMax = 2048;
 
 /// Appends the text behind its length, which is in the variable-length encoding of HAProxy's SPOE documentation.
@@ -49,7 +50,7 @@ std::string header_edits(const Values& changes, bool is_request) {
     append_counted(headers, name);
     append_counted(headers, value);
   }
-  // Empty strings end the lists.
+  // HAProxy expects an empty name at the end of both lists, and an empty value after it in the list of headers.
   names.append(1, '\0');
   headers.append(2, '\0');
   if (names.size() + headers.size() > kEditBytesMax) return {};

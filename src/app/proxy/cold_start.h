@@ -29,7 +29,8 @@ class ColdStart {
     Etcd etcd = Etcd::kAbsent;
     bool awaits_routes = false;  // True while routes are being fetched from other proxies.
     bool is_reloading = false;
-    // True while a file is prepared for a reload. That file may have the servers from before the news.
+    // True while haproxy.cfg is being prepared for a reload. It may list the servers as they were before the other
+    // proxies' changes arrived.
     bool expects_reload = false;
   };
 

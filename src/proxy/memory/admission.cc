@@ -10,7 +10,7 @@
 namespace shoal::proxy {
 namespace {
 
-// A backend with so few requests needs no base.
+// The sidecar does not track the usual load of a backend that has at most this many open requests.
 constexpr std::uint64_t kFreeRequests = 16;
 // An idle websocket over TLS was measured at a tenth to a fourteenth of a stalled download, and a plain one at a
 // fortieth.

@@ -28,7 +28,8 @@
 
 namespace shoal::proxy {
 
-/// Returns the condition without which none of a backend's rules applies: it has more requests than the lowest room.
+/// Returns a condition that is true if a backend has more open requests than it may always have, however short memory
+/// is. The admission rules apply only then.
 [[nodiscard]] std::string is_busy(const MemoryBudget& budget);
 /// Writes the budget's lines for the section `global`.
 void write_memory_limits(const MemoryBudget& budget, ConfigLines& out);

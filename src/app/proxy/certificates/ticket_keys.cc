@@ -17,7 +17,7 @@ namespace {
 constexpr Duration kTicketRotation = 12h;
 constexpr Duration kTicketRetry = 10s;
 constexpr std::size_t kTicketKeys = 3;
-constexpr std::size_t kTicketKeyBytes = 80;  // This size selects AES-256.
+constexpr std::size_t kTicketKeyBytes = 80;  // HAProxy uses AES-256 with a key of this size.
 
 std::string new_ticket_key() {
   std::array<std::uint8_t, kTicketKeyBytes> key{};
@@ -60,7 +60,8 @@ TicketRotation::TicketRotation(reactor::Loop& loop, const config::Config& config
     : loop_(loop),
       config_(config),
       path_(proxy::Files(config.proxy.dir).ticket_keys),
-      // HAProxy gets the new keys even if the disk fails. Its next reload then costs the clients their tickets.
+      // HAProxy gets the new keys even if they could not be saved. Its next reload then reads the old keys, and the
+      // newer tickets become invalid.
       saving_(loop, [this](const Result<void>& /*saved*/) { send_keys(); }),
       session_(loop),
       rotation_timer_(loop, [this] { rotate(); }),
