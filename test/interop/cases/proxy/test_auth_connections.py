@@ -73,9 +73,8 @@ def admitted_as(proxy, user, framing="empty"):
     return seen(proxy.client, APP, [("X-Case", f"{user} 200 {framing}")])["headers"]["x-user"]
 
 
-@test(seconds=90)
-def test_connections_are_reused_and_do_not_keep_an_old_process(scene):
-    judge, proxy = guarded_proxy(scene)
+def reuse_connections(scene, is_task):
+    judge, proxy = guarded_proxy(scene, is_task)
     for number in range(200):
         check(admitted_as(proxy, f"u{number}") == [f"u{number}"], f"request {number} has another user")
     check(len(judge.connections) < 100, f"200 requests have opened {len(judge.connections)} connections")
@@ -83,6 +82,16 @@ def test_connections_are_reused_and_do_not_keep_an_old_process(scene):
     serving(scene, proxy, "other", "other.test")
     wait_until(lambda: admitted_as(proxy, "alice") == ["alice"] and not os.path.exists(f"/proc/{old}"), 30,
                "the old process to exit")
+
+
+@test(seconds=90)
+def test_connections_are_reused_and_do_not_keep_an_old_process(scene):
+    reuse_connections(scene, is_task=False)
+
+
+@test(seconds=90)
+def test_connections_to_an_authentication_task_are_reused_too(scene):
+    reuse_connections(scene, is_task=True)
 
 
 def close_reused_connections(scene, is_task):
