@@ -190,6 +190,7 @@ std::string to_json(const KeysAnswer& answer) {
     w.end_object();
   }
   w.end_array();
+  if (!answer.warning.empty()) w.text("warning", answer.warning);
   w.end_object();
   return out;
 }
@@ -269,6 +270,8 @@ bool from_json(std::string_view text, KeysAnswer& out) {
       r.number(out.answered);
     } else if (key == "errors") {
       r.array([&] { read_node_error(r, out.errors.emplace_back()); });
+    } else if (key == "warning") {
+      r.text(out.warning);
     } else {
       r.skip();
     }

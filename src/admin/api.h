@@ -76,6 +76,7 @@ struct KeysAnswer {
   std::uint32_t nodes = 0;     // Alive members that were asked, this one too.
   std::uint32_t answered = 0;  // Of them, before the query's deadline.
   std::vector<NodeError> errors;
+  std::string warning{};  // The JSON has this field only if it is not empty.
 
   /// Everybody has answered, and nobody with an error.
   [[nodiscard]] bool complete() const { return errors.empty() && answered >= nodes; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <span>
 
 #include "announce/codec.h"
 #include "announce/message_io.h"
@@ -13,7 +14,8 @@ namespace {
 
 static_assert(shoal_v1_Hello_size <= kPayloadBytesMax);
 static_assert(shoal_v1_Welcome_size <= kPayloadBytesMax);
-static_assert(shoal_v1_PeerProfile_size <= kPayloadBytesMax);
+// Only a proxy names another proxy, and only the others have seeds, which take less room.
+static_assert(shoal_v1_PeerProfile_size - 5 * PeerProfile::kSeedsMax <= kPayloadBytesMax);
 static_assert(shoal_v1_LedgerPage_size <= kPayloadBytesMax);
 static_assert(shoal_v1_CallRequest_size <= kPayloadBytesMax);
 static_assert(sizeof(shoal_v1_Hello{}.grant.bytes) == Grant::kBytesMax);
@@ -37,13 +39,19 @@ bool put_bytes(const std::string& bytes, Field& field) {
   return true;
 }
 
+template <typename Values, typename Fields, typename Put>
+bool put_list(const Values& values, Fields fields, pb_size_t& count, Put put) {
+  if (values.size() > fields.size()) return false;
+  return std::all_of(values.begin(), values.end(), [&](const auto& value) { return put(value, fields[count++]); });
+}
+
 template <typename Field>
 std::string bytes_in(const Field& field) {
   return std::string(as_text(Bytes(field.bytes).first(std::min<std::size_t>(field.size, std::size(field.bytes)))));
 }
 
 std::string message_if(bool fits, const pb_msgdesc_t* fields, const void* raw) {
-  std::array<std::uint8_t, shoal_v1_Token_size> memory{};  // No other message is larger.
+  std::array<std::uint8_t, std::max(shoal_v1_Token_size, shoal_v1_ClusterKeys_size)> memory{};
   return fits ? std::string(as_text(write_message(memory, fields, raw))) : std::string();
 }
 
@@ -117,18 +125,64 @@ std::optional<Welcome> decode_welcome(Bytes payload) {
 }
 
 std::string encoded(const PeerProfile& message) {
-  shoal_v1_PeerProfile raw{message.version, {}, message.is_leaving, {}, {}, {}};
+  shoal_v1_PeerProfile raw{message.version,    {}, message.is_leaving, {}, {}, {}, message.keys.epoch,
+                           message.keys.digest};
+  const auto put_seed = [](std::uint32_t seed, std::uint32_t& field) { return (field = seed) == seed; };
   const bool fits = put_bytes(message.tags, raw.tags) && put_text(message.other_proxy, raw.other_proxy) &&
-                    put_bytes(message.key_permit, raw.key_permit) && put_bytes(message.ticket, raw.ticket);
+                    put_bytes(message.key_permit, raw.key_permit) && put_bytes(message.ticket, raw.ticket) &&
+                    put_list(message.seeds, std::span(raw.seeds), raw.seeds_count, put_seed);
   return message_if(fits, shoal_v1_PeerProfile_fields, &raw);
 }
 
 std::optional<PeerProfile> decode_peer_profile(Bytes payload) {
   shoal_v1_PeerProfile raw{};
   if (!read_message(payload, shoal_v1_PeerProfile_fields, &raw)) return std::nullopt;
-  return PeerProfile{
-      raw.version,         bytes_in(raw.tags), raw.is_leaving, std::data(raw.other_proxy), bytes_in(raw.key_permit),
-      bytes_in(raw.ticket)};
+  const auto seeds = std::span(raw.seeds).first(raw.seeds_count);
+  return PeerProfile{raw.version,
+                     bytes_in(raw.tags),
+                     raw.is_leaving,
+                     std::data(raw.other_proxy),
+                     bytes_in(raw.key_permit),
+                     bytes_in(raw.ticket),
+                     {raw.keys_epoch, raw.keys_digest},
+                     {seeds.begin(), seeds.end()}};
+}
+
+std::string encoded(const KeyRequest& message) {
+  shoal_v1_KeyRequest raw{};
+  const bool fits =
+      put_text(message.name, raw.name) && put_text(message.address, raw.address) && put_bytes(message.hello, raw.hello);
+  return message_if(fits, shoal_v1_KeyRequest_fields, &raw);
+}
+
+std::optional<KeyRequest> decode_key_request(Bytes payload) {
+  shoal_v1_KeyRequest raw{};
+  if (!read_message(payload, shoal_v1_KeyRequest_fields, &raw)) return std::nullopt;
+  return KeyRequest{std::data(raw.name), std::data(raw.address), bytes_in(raw.hello)};
+}
+
+std::string encoded(const ClusterKeys& message) {
+  shoal_v1_ClusterKeys raw{};
+  raw.epoch = message.epoch;
+  raw.uptime_ms = static_cast<std::uint64_t>(message.uptime_ms);
+  raw.revocations = message.revocations;
+  raw.is_deferred = message.is_deferred;
+  const auto put_key = [](const std::string& key, auto& field) { return put_bytes(key, field); };
+  const auto put_proxy = [](const std::string& address, auto& field) { return put_text(address, field); };
+  const bool fits = put_list(message.keys, std::span(raw.keys), raw.keys_count, put_key) &&
+                    put_list(message.proxies, std::span(raw.proxies), raw.proxies_count, put_proxy) &&
+                    put_text(message.refusal, raw.refusal);
+  return message_if(fits, shoal_v1_ClusterKeys_fields, &raw);
+}
+
+std::optional<ClusterKeys> decode_cluster_keys(Bytes payload) {
+  shoal_v1_ClusterKeys raw{};
+  if (!read_message(payload, shoal_v1_ClusterKeys_fields, &raw)) return std::nullopt;
+  const auto uptime_ms = static_cast<std::int64_t>(std::min(raw.uptime_ms, kUnixSecondsMax));
+  ClusterKeys out{{}, {}, raw.epoch, uptime_ms, raw.revocations, std::data(raw.refusal), raw.is_deferred};
+  for (const auto& key : std::span(raw.keys).first(raw.keys_count)) out.keys.push_back(bytes_in(key));
+  for (const auto& proxy : std::span(raw.proxies).first(raw.proxies_count)) out.proxies.emplace_back(std::data(proxy));
+  return out;
 }
 
 std::string encoded(const LedgerPage& message) {

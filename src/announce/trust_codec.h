@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 
@@ -65,13 +66,40 @@ struct Welcome {
   std::string refusal{};
 };
 
+/// A KeysMark identifies a process's gossip keys. The digest is 0 if the process is too old to state one.
+struct KeysMark {
+  std::uint32_t epoch = 0;
+  std::uint32_t digest = 0;
+  friend bool operator==(const KeysMark&, const KeysMark&) = default;
+};
+
 struct PeerProfile {
+  static constexpr std::size_t kSeedsMax = 4;
   std::uint64_t version = 0;
   std::string tags{};
   bool is_leaving = false;
   std::string other_proxy{};
   std::string key_permit{};
   std::string ticket{};
+  KeysMark keys{};
+  std::vector<std::uint32_t> seeds{};
+};
+
+struct KeyRequest {
+  std::string name;
+  std::string address{};
+  std::string hello{};
+};
+
+struct ClusterKeys {
+  static constexpr std::size_t kProxiesMax = 16;
+  std::vector<std::string> keys{};
+  std::vector<std::string> proxies{};
+  std::uint32_t epoch = 0;
+  std::int64_t uptime_ms = 0;
+  std::uint32_t revocations = 0;
+  std::string refusal{};
+  bool is_deferred = false;
 };
 
 struct LedgerPage {
@@ -92,6 +120,8 @@ struct CallRequest {
 [[nodiscard]] std::string encoded(const Hello& message);
 [[nodiscard]] std::string encoded(const Welcome& message);
 [[nodiscard]] std::string encoded(const PeerProfile& message);
+[[nodiscard]] std::string encoded(const KeyRequest& message);
+[[nodiscard]] std::string encoded(const ClusterKeys& message);
 [[nodiscard]] std::string encoded(const LedgerPage& message);
 [[nodiscard]] std::string encoded(const CallRequest& message);
 
@@ -100,6 +130,8 @@ struct CallRequest {
 [[nodiscard]] std::optional<Hello> decode_hello(Bytes payload);
 [[nodiscard]] std::optional<Welcome> decode_welcome(Bytes payload);
 [[nodiscard]] std::optional<PeerProfile> decode_peer_profile(Bytes payload);
+[[nodiscard]] std::optional<KeyRequest> decode_key_request(Bytes payload);
+[[nodiscard]] std::optional<ClusterKeys> decode_cluster_keys(Bytes payload);
 [[nodiscard]] std::optional<LedgerPage> decode_ledger_page(Bytes payload);
 [[nodiscard]] std::optional<CallRequest> decode_call_request(Bytes payload);
 

@@ -500,6 +500,10 @@ struct Trust {
   std::string dir;
   std::vector<Seed> seeds;
   std::vector<std::uint64_t> revoked;
+  // A task or a command remembers its token's proxies and keys in this directory, unless it is empty.
+  std::string cache_dir;
+  std::vector<std::string> remembered_proxies;
+  std::string sidecars_default_dir;  // This is set even if the sidecar uses no tokens.
 
   /// Returns true if a proxy or sidecar refuses the tasks that lack a valid token.
   [[nodiscard]] bool is_enforced() const { return requires_token && !reports_only; }

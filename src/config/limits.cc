@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/token_text.h"
 #include "config/text.h"
 
 namespace shoal::config {
@@ -74,7 +75,9 @@ std::string check_entry_count(std::size_t count, std::size_t most) {
          std::to_string(count - most);
 }
 
-std::string abridged(std::string_view text) {
+std::string abridged(std::string_view whole) {
+  const std::string shown = without_tokens(whole);
+  const std::string_view text = shown;
   constexpr std::size_t kKept = 160;  // We keep this many bytes at each end.
   if (text.size() <= 3 * kKept) return std::string(text);
   const auto character_start = [text](std::size_t at) {

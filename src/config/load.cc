@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/stop_time.h"
+#include "base/token_text.h"
 #include "config/attach.h"
 #include "config/backend_roles.h"
 #include "config/checks.h"
@@ -204,7 +205,13 @@ class Loader {
     } else {
       return;
     }
-    const std::string wrong = setting.apply(setting, value.words, {out_.config});
+    // A token would get into logs, gossip or DNS as a name, a tag or a seed.
+    const bool is_command = setting.type == Type::kCommand && !value.words.empty();
+    const bool has_stray_token = is_command ? value.words[0].starts_with(kTokenPrefix) && has_token(value.words[0])
+                                            : std::any_of(value.words.begin(), value.words.end(), has_token);
+    const std::string wrong = has_stray_token && !setting.secret && !setting.holds_variables
+                                  ? "is a token; put the token into SHOAL_TOKEN, or into the file that --token-file names"
+                                  : setting.apply(setting, value.words, {out_.config});
     if (!wrong.empty()) error(value, wrong);
     out_.values.push_back(std::move(value));
   }

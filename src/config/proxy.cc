@@ -229,6 +229,16 @@ std::string default_trust_dir(const Sources& sources) {
   return (of_unit.empty() ? state_dir(sources) : std::string(take_until(of_unit, ':'))) + "/trust";
 }
 
+std::string default_cache_dir(const Sources& sources) {
+  // A task does not use its unit's STATE_DIRECTORY, because that belongs to the worker, which may need it empty.
+  std::string_view of_unit = variable_in(sources, "CACHE_DIRECTORY");
+  const std::string_view cache = of_unit.empty() ? variable_in(sources, "XDG_CACHE_HOME") : take_until(of_unit, ':');
+  if (!cache.empty()) return std::string(cache) + "/shoal";
+  const std::string_view home = variable_in(sources, "HOME");
+  if (sources.is_root) return "/var/cache/shoal";
+  return home.empty() ? "" : std::string(home) + "/.cache/shoal";
+}
+
 void settle_proxy(const Sources& sources, Loaded& loaded) {
   Config& config = loaded.config;
   if (config.role == Role::kSidecar && config.haproxy.route_map.empty()) {

@@ -42,5 +42,7 @@ void settle_proxy(const Sources& sources, Loaded& loaded);
 void check_routed_services(Loaded& loaded);
 /// Returns the default of trust.dir for a sidecar, which has no proxy.dir.
 [[nodiscard]] std::string default_trust_dir(const Sources& sources);
+/// Returns the default of trust.dir for a task or a command, or an empty string if its user has no home.
+[[nodiscard]] std::string default_cache_dir(const Sources& sources);
 
 }  // namespace shoal::config

@@ -36,7 +36,11 @@ void settle_trust(const Sources& sources, Loaded& loaded) {
   if (!trust.secrets.empty() && !trust.secret_file.empty()) {
     loaded.refuse("trust.secret_file", "is set together with trust.secret; remove one of them");
   }
-  if (config.role != Role::kSidecar) return;
+  if (config.role != Role::kSidecar) {
+    trust.cache_dir = trust.dir.empty() ? default_cache_dir(sources) : trust.dir;
+    return;
+  }
+  trust.sidecars_default_dir = default_trust_dir(sources);
   if (!trust.is_on()) {
     for (const char* key : {"trust.secret", "trust.secret_file", "trust.seeds", "trust.revoked"}) {
       loaded.warn(key, "has no effect, and any member is trusted; add --require-token");
@@ -47,7 +51,7 @@ void settle_trust(const Sources& sources, Loaded& loaded) {
     loaded.refuse(trust.reports_only ? "trust.report_only" : "trust.require_token",
                   "needs gossip, and gossip.enabled is false; with etcd alone, use etcd's own permissions instead");
   }
-  if (trust.dir.empty()) trust.dir = config.proxy.is_on ? config.proxy.dir + "/trust" : default_trust_dir(sources);
+  if (trust.dir.empty()) trust.dir = config.proxy.is_on ? config.proxy.dir + "/trust" : trust.sidecars_default_dir;
   // Without this file, a restarted sidecar could not tell which of two tasks has had a port first.
   if (config.haproxy.state_file.empty()) config.haproxy.state_file = trust.dir + "/pool.json";
 }

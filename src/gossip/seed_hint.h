@@ -54,8 +54,10 @@ enum class SeedFault : std::uint8_t {
            "gossip.public_needs_key does not shut this host out";
   }
   if (fault == SeedFault::kKey) {
-    return has_token ? "the token is for another cluster, or has an old gossip key; get a new one from `shoal token`"
-                     : "give both sides the same gossip.key, or set SHOAL_TOKEN if the cluster requires tokens";
+    return has_token
+               ? "the token is for another cluster, or has an old gossip key that no proxy has replaced; get a new "
+                 "one from `shoal token`"
+               : "give both sides the same gossip.key, or set SHOAL_TOKEN if the cluster requires tokens";
   }
   return "check that this is the gossip port of a member with the same gossip.key and gossip.label";
 }

@@ -17,6 +17,7 @@ constexpr std::size_t kKeyTextMax = base64_size(wire::kAeadKeyBytesMax);
 constexpr std::string_view kNoKeyring = "No keyring to modify (encryption not enabled)";
 constexpr std::string_view kTooManyChanges = "Too many key changes at once";
 constexpr std::string_view kNotPermitted = "this member uses tokens, so only a proxy may change its keys";
+constexpr std::string_view kNotReadable = "this member uses tokens, so only a proxy may list its keys";
 constexpr std::string_view kEmptyKeyring = "Keyring is empty (encryption not enabled)";
 
 }  // namespace
@@ -174,6 +175,13 @@ NodeName Node::fresh_name(std::string_view old) {
 
 // ---- Keys
 
+wire::KeyResult Node::change_keys(KeyOperation operation, Bytes key) {
+  SHOAL_ASSERT(operation != KeyOperation::kList);
+  wire::Keyring& ring = swim_.keyring();
+  if (operation == KeyOperation::kInstall) return ring.add(key);
+  return operation == KeyOperation::kUse ? ring.use(key) : ring.remove(key);
+}
+
 void Node::on_key_query(KeyOperation operation, Bytes payload, const QueryRef& ref) {
   wire::KeyRequest request;
   // Serf does not look at what a list query carries.
@@ -192,13 +200,8 @@ void Node::on_key_query(KeyOperation operation, Bytes payload, const QueryRef& r
     answer.message = kNotPermitted;
     return send_key_answer(answer, ref);
   }
-  wire::KeyResult result = wire::KeyResult::kOk;
-  switch (operation) {
-    case KeyOperation::kList: return answer_key_list(ref);
-    case KeyOperation::kInstall: result = ring.add(request.key); break;
-    case KeyOperation::kUse: result = ring.use(request.key); break;
-    case KeyOperation::kRemove: result = ring.remove(request.key); break;
-  }
+  if (operation == KeyOperation::kList) return answer_key_list(ref);
+  const wire::KeyResult result = change_keys(operation, request.key);
   if (result == wire::KeyResult::kOk && !out_->keyring_changes.full()) {
     out_->keyring_changes.push_back({ref});
     return;
@@ -244,8 +247,18 @@ bool Node::try_key_list(const QueryRef& ref, std::size_t shown) {
   return sent;
 }
 
+bool Node::may_read_keys(const Endpoint& asker) const {
+  const auto is_asker = [&asker](const Endpoint& reader) { return same_place(reader, asker); };
+  return !guards_keys_ || is_asker(swim_.self().endpoint()) ||
+         std::any_of(key_readers_.begin(), key_readers_.end(), is_asker);
+}
+
 // As many as fit into one answer.
-void Node::answer_key_list(const QueryRef& ref) {
+void Node::answer_key_list(const QueryRef& asked) {
+  if (!may_read_keys(asked.reply_to)) return send_key_answer(wire::KeyResponse{false, kNotReadable, {}, {}}, asked);
+  // Anybody can ask in a reader's name, so no other member may pass the answer on.
+  QueryRef ref = asked;
+  if (guards_keys_) ref.relay_factor = 0;
   for (std::size_t shown = swim_.keyring().size(); shown > 0; --shown) {
     if (try_key_list(ref, shown)) return;
   }

@@ -13,6 +13,19 @@ void KeyTally::begin(Instant now, KeyOperation operation, QueryToken query, std:
   nodes_ = nodes;
 }
 
+void KeyTally::begin_without_query(KeyOperation operation, std::size_t nodes) {
+  end();
+  operation_ = operation;
+  nodes_ = nodes;
+}
+
+void KeyTally::count(std::string_view node, std::string_view error) {
+  ++answered_;
+  if (error.empty()) return;
+  ++errors_;
+  say(node, error);
+}
+
 void KeyTally::end() {
   for (KeyCount& count : keys_) count = KeyCount{};
   keys_.clear();

@@ -36,6 +36,9 @@ class KeyTally {
 
   /// `nodes`: how many are expected to answer. REQUIRES: not busy.
   void begin(Instant now, KeyOperation operation, QueryToken query, std::size_t nodes, Duration timeout);
+  /// These two make a tally of a change that no query has carried. An empty `error` counts a success.
+  void begin_without_query(KeyOperation operation, std::size_t nodes);
+  void count(std::string_view node, std::string_view error);
   /// False: not an answer to this query. Each node counts once.
   bool on_answer(QueryToken query, std::string_view from, Bytes payload);
   /// All have answered, or the time is over.

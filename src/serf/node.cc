@@ -374,9 +374,9 @@ void Node::on_datagrams_blocked(const swim::Record& record) {
 
 void Node::on_foreign(const Endpoint& from, swim::Refusal why) { tell(out_->foreign, {from, why}); }
 
-bool Node::set_keys(std::span<const Key> keys) {
+bool Node::set_keys(std::span<const Key> keys, bool may_begin_to_encrypt) {
   wire::Keyring& ring = swim_.keyring();
-  if (ring.empty() || keys.empty() || keys.size() > wire::Keyring::kKeysMax) return false;
+  if ((ring.empty() && !may_begin_to_encrypt) || keys.empty() || keys.size() > wire::Keyring::kKeysMax) return false;
   for (const Key& key : keys) {
     if (!wire::AeadKey::size_ok(key.size())) return false;
   }

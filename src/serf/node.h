@@ -132,14 +132,18 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   bool user_event(Instant now, std::string_view name, Bytes payload, bool coalesce, Outbox& out);
   /// From now on, no conflict makes this node take another name. A forged conflict would otherwise do so.
   void keep_name() { keeps_name_ = true; }
-  /// From now on, a query changes the keys only if it has been permitted.
+  /// From now on, a query changes the keys only if it has been permitted, and only the key readers get their list.
   void guard_keys() { guards_keys_ = true; }
+  /// Sets the addresses, beside this node's own, to which a node that guards its keys sends their list.
+  void set_key_readers(std::span<const Endpoint> readers) { key_readers_.assign(readers.begin(), readers.end()); }
+  /// Changes only this node's keys. REQUIRES: `operation` is not kList.
+  [[nodiscard]] wire::KeyResult change_keys(KeyOperation operation, Bytes key);
   /// Allows the one change whose key_permit() is `permit`, until the given time.
   void permit_key_change(Bytes permit, Instant until) { key_permit_until_ = key_permit_.assign(permit) ? until : now_; }
   /// Who may become a member from now on; empty: all.
   void set_allow(const InlineVector<Cidr, 32>& ranges) { swim_.set_allow(ranges); }
   /// The operator's keyring, read anew. False when it holds no key or a bad one: nothing has changed.
-  bool set_keys(std::span<const Key> keys);
+  bool set_keys(std::span<const Key> keys, bool may_begin_to_encrypt = false);
   /// Adds a key that only decrypts, unless gossip is not encrypted. No other member is told.
   void decrypt_also_with(Bytes key) {
     if (!swim_.keyring().empty()) static_cast<void>(swim_.keyring().add(key));
@@ -264,6 +268,7 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   void forget_name(std::string_view old);
   NodeName fresh_name(std::string_view old);
   void on_key_query(KeyOperation operation, Bytes payload, const QueryRef& ref);
+  [[nodiscard]] bool may_read_keys(const Endpoint& asker) const;
   void answer_key_list(const QueryRef& ref);
   bool try_key_list(const QueryRef& ref, std::size_t shown);
   void send_key_answer(const wire::KeyResponse& answer, const QueryRef& ref);
@@ -320,6 +325,7 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   Instant reconnect_at_ = kNever;
   FixedBytes<std::tuple_size_v<wire::Mac>> key_permit_;
   Instant key_permit_until_{};
+  std::vector<Endpoint> key_readers_;
   bool guards_keys_ = false;
   bool keeps_name_ = false;
   bool join_intent_due_ = false;

@@ -43,7 +43,7 @@ Guard::Guard(Options options, Host& host, Ledger& ledger)
       host_(host),
       ledger_(ledger),
       verifier_(options_.is_proxy() ? std::make_optional<HelloVerifier>(options_.roots, ledger) : std::nullopt),
-      roster_(options_, host, sessions_),
+      roster_(options_, host, ledger, sessions_),
       filter_(options_, host, verifier()),
       self_{options_.credential.grant} {
   roster_.set_news({profile_.version, ledger_.changes()});
@@ -74,6 +74,10 @@ void Guard::set_tags(Instant now, Bytes tags) {
   profile_.tags = as_text(tags);
   roster_.set_self(now, self_.name, self_.address, tags);
   on_profile_changed();
+}
+
+void Guard::set_keys_mark(const announce::KeysMark& mark) {
+  if (std::exchange(profile_.keys, mark) != mark) on_profile_changed();
 }
 
 void Guard::leave() {
@@ -155,6 +159,7 @@ void Guard::sweep(Instant now) {
     if (peer != nullptr && peer->answered_at < open.until - kOwnQueryTimeout) roster_.question(*peer);
     close(open_.begin()->first);
   }
+  forget_outdated_refusals(now);
   const serf::Members& rumours = host_.gossip();
   for (const Slot slot : rumours.slots()) invite(now, rumours[slot], false);
   for (const Endpoint& proxy : std::vector(ledger_.proxies())) {
@@ -169,6 +174,18 @@ void Guard::sweep(Instant now) {
     // A member's query can arrive before gossip knows the member.
     return now - refusal.at >= kSweepInterval && !is_current(refusal);
   });
+}
+
+/// A token can become good again, if the clock was ahead or trust.revoked has changed. Its tasks then start anew.
+void Guard::forget_outdated_refusals(Instant now) {
+  if (!verifier_) return;
+  std::vector<PeerId> outdated;
+  for (const auto& [id, peer] : roster_.peers()) {
+    if (!peer.refusal.empty() && verifier_->refusal_of(peer.identity.grant, false, host_.unix_seconds()).empty()) {
+      outdated.push_back(id);
+    }
+  }
+  for (const PeerId id : outdated) roster_.forget(now, *roster_.find(id));
 }
 
 bool Guard::is_current(const Refusal& refusal) const {
@@ -252,11 +269,9 @@ void Guard::send_sealed(Instant now, Peer& peer, const Question& question, std::
 
 void Guard::send_hello(Instant now, const Dialer::Attempt& attempt) {
   if (attempt.has_new_trouble) host_.on_trouble(attempt.to, dialer_.find(attempt.to)->trouble);
-  const announce::Hello hello{options_.credential.grant.encoded, draw_random(), self_.run, ticket_};
-  const Endpoint address = options_.role == Options::Role::kGuest ? Endpoint{} : self_.address;
-  send({announce::kHelloQuery, now + kOwnQueryTimeout, attempt.to, 0, 0, hello.nonce},
-       std::string(announce::kHelloQuery), seal_hello(options_.credential, hello, self_.name, address),
-       route_if(attempt.by_stream), kOwnQueryTimeout);
+  const std::uint64_t nonce = draw_random();
+  send({announce::kHelloQuery, now + kOwnQueryTimeout, attempt.to, 0, 0, nonce}, std::string(announce::kHelloQuery),
+       key_request(nonce).hello, route_if(attempt.by_stream), kOwnQueryTimeout);
 }
 
 void Guard::send_contact(Instant now, Peer& peer) {
@@ -303,6 +318,26 @@ bool Guard::answer(const serf::QueryRef& query, Bytes payload) {
 }
 
 // ---- the handshake
+
+announce::KeyRequest Guard::key_request(std::uint64_t nonce) const {
+  const announce::Hello hello{options_.credential.grant.encoded, nonce, self_.run, ticket_};
+  const Endpoint address = options_.role == Options::Role::kGuest ? Endpoint{} : self_.address;
+  return {self_.name, address.port == 0 ? "" : std::string(to_text(address).view()),
+          seal_hello(options_.credential, hello, self_.name, address)};
+}
+
+std::optional<Guard::KeyCaller> Guard::check_key_request(const announce::KeyRequest& request) const {
+  if (!verifier_) return std::nullopt;
+  const Endpoint address = Endpoint::parse(request.address).value_or(Endpoint{});
+  const std::optional<HelloVerifier::Caller> caller =
+      verifier_->open_hello(as_bytes(request.hello), request.name, address);
+  if (!caller || caller->hello.run == self_.run) return std::nullopt;
+  const Grant& grant = caller->credential.grant;
+  const bool has_ticket =
+      verifier_->is_ticket_for({grant, caller->hello.run, request.name, address}, caller->hello.ticket);
+  return KeyCaller{caller->credential, caller->hello.nonce, address,
+                   verifier_->refusal_of(grant, has_ticket, host_.unix_seconds())};
+}
 
 bool Guard::is_catching_up(Instant now) const {
   if (now - started_at_ >= kCatchUpTimeMax) return false;
@@ -405,6 +440,7 @@ void Guard::on_profile_query(Instant now, Session& session, const serf::QueryEve
     ledger_.put(grant);
     on_ledger_changed(now);
   }
+  if (verifier_ && session.peer == 0 && !profile->seeds.empty()) seed_reports_[grant.id] = profile->seeds;
   if (session.is_guest) return void(answer(query.ref, as_bytes(profile_for(nullptr))));
   Peer* peer = roster_.find(session.peer);
   if (peer == nullptr) {

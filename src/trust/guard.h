@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "trust/dialer.h"
@@ -41,12 +42,24 @@ class Guard {
     Duration timeout = 5s;
   };
 
+  /// A KeyCaller has asked for the gossip keys with a token of this cluster.
+  struct KeyCaller {
+    Credential credential;
+    std::uint64_t nonce = 0;
+    Endpoint address{};
+    std::string refusal{};
+  };
+  using SeedReports = std::map<TokenId, std::vector<std::uint32_t>>;
+
   /// `host` and `ledger` must outlive this object. Only a proxy uses the ledger.
   Guard(Options options, Host& host, Ledger& ledger);
 
   /// The first call starts the Guard. Another name or address ends all sessions, because they are bound to both.
   void set_self(Instant now, std::string_view name, const Endpoint& address);
   void set_tags(Instant now, Bytes tags);
+  void set_keys_mark(const announce::KeysMark& mark);
+  /// A task or a command tells the proxies its seeds (history.h), which they then have in take_seed_reports().
+  void set_seeds(std::vector<std::uint32_t> digests) { profile_.seeds = std::move(digests); }
   void leave();
   /// Tells all peers which change of the gossip keys they may carry out next. An empty permit allows none.
   void permit_key_change(Bytes permit);
@@ -73,11 +86,21 @@ class Guard {
   /// Returns the question's token if the response is for the rest of the process. REQUIRES: awaits(response.token).
   [[nodiscard]] std::optional<std::uint64_t> on_response(Instant now, serf::ResponseEvent& response);
 
+  [[nodiscard]] announce::KeyRequest key_request(std::uint64_t nonce) const;
+  /// Returns nullopt unless this is a proxy, and the request was made with a token of one of its secrets.
+  [[nodiscard]] std::optional<KeyCaller> check_key_request(const announce::KeyRequest& request) const;
+  /// Returns true while a starting proxy waits for the other proxies' revocations.
+  [[nodiscard]] bool is_catching_up(Instant now) const;
+  void on_keys_refused(std::string refusal) { own_refusal_ = std::move(refusal); }
+  [[nodiscard]] bool has_seed_reports() const { return !seed_reports_.empty(); }
+  [[nodiscard]] SeedReports take_seed_reports() { return std::exchange(seed_reports_, {}); }
+
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
   [[nodiscard]] const serf::Members& members() const { return roster_.table().members(); }
   [[nodiscard]] std::vector<serf::MemberEvent> take_events() { return roster_.table().take_events(); }
+  [[nodiscard]] const Identity& self() const { return self_; }
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const Roster& roster() const { return roster_; }
   [[nodiscard]] const Dialer& dialer() const { return dialer_; }
@@ -112,6 +135,7 @@ class Guard {
   void hint(Instant now, const Endpoint& address, Dialer::Hint hint);
   void invite(Instant now, const serf::Member& member, bool is_news);
   void sweep(Instant now);
+  void forget_outdated_refusals(Instant now);
   [[nodiscard]] bool is_current(const Refusal& refusal) const;
 
   void send(const OpenQuery& open, const std::string& name, const std::string& payload, serf::Route route,
@@ -122,7 +146,6 @@ class Guard {
   void send_knock(const Knock& knock);
   void close(serf::QueryToken query);
 
-  [[nodiscard]] bool is_catching_up(Instant now) const;
   void on_hello(Instant now, const serf::QueryEvent& query);
   void on_welcome(Instant now, const OpenQuery& hello, Bytes payload);
   [[nodiscard]] bool on_plain_query(Instant now, serf::QueryEvent& query);
@@ -149,6 +172,7 @@ class Guard {
   std::string own_refusal_;
   std::map<serf::QueryToken, OpenQuery> open_;  // The oldest comes first.
   std::deque<Knock> knocks_;
+  SeedReports seed_reports_;
   std::uint64_t revocations_seen_ = 0;
   Instant started_at_ = kNever;
   Instant sweep_at_ = kNever;

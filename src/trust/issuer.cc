@@ -27,6 +27,7 @@ std::string fault_of_request(const admin::TokenRequest& request) {
     return "a backend's name is not valid";
   }
   if (!std::all_of(request.seeds.begin(), request.seeds.end(), is_one_word)) return "a seed is not valid";
+  if (std::any_of(request.seeds.begin(), request.seeds.end(), has_token)) return "a seed is a token; name an address";
   if (request.name.size() > Grant::kNameSizeMax || plain_text(request.name) != request.name) {
     return "the name must be one line of at most " + std::to_string(Grant::kNameSizeMax) + " bytes";
   }

@@ -23,10 +23,9 @@ std::string line_of(const Ledger::Entry& entry) {
   return "token " + base64url_text(as_bytes(entry.grant.encoded)) + " " + std::to_string(entry.revoked_seconds) + "\n";
 }
 
-/// The revocation of a task's token is kept for ever, because tasks that are running outlive their token's expiry.
+/// A revocation is kept for ever, because running tasks outlive their token's expiry, and the clock may be wrong.
 bool is_obsolete(const Grant& grant, bool is_revoked, std::int64_t unix_seconds) {
-  return has_expired(grant, unix_seconds - kListedAfterExpirySeconds) &&
-         !(is_revoked && grant.kind == Grant::Kind::kTask);
+  return !is_revoked && has_expired(grant, unix_seconds - kListedAfterExpirySeconds);
 }
 
 }  // namespace
@@ -56,6 +55,11 @@ void Ledger::set_barred(std::set<TokenId> ids) {
 bool Ledger::is_revoked(TokenId id) const {
   const Entry* const entry = find(id);
   return barred_.contains(id) || (entry != nullptr && entry->revoked_seconds != 0);
+}
+
+bool Ledger::has_revoked_tokens() const {
+  return !barred_.empty() ||
+         std::any_of(entries_.begin(), entries_.end(), [](const auto& row) { return row.second.revoked_seconds != 0; });
 }
 
 const Ledger::Entry* Ledger::find(TokenId id) const {

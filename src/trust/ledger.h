@@ -44,6 +44,7 @@ class Ledger {
   /// Sets the ids that the setting trust.revoked names. They are neither saved nor sent to other proxies.
   void set_barred(std::set<TokenId> ids);
   [[nodiscard]] bool is_revoked(TokenId id) const;
+  [[nodiscard]] bool has_revoked_tokens() const;
   [[nodiscard]] const Entry* find(TokenId id) const;
   [[nodiscard]] const std::map<TokenId, Entry>& entries() const { return entries_; }
   [[nodiscard]] std::uint64_t changes() const { return changes_; }

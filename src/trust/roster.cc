@@ -23,9 +23,10 @@ constexpr Duration kLeavingTimeMax = 5s;
 
 }  // namespace
 
-Roster::Roster(const Options& options, const Host& host, Sessions& sessions)
+Roster::Roster(const Options& options, const Host& host, const Ledger& ledger, Sessions& sessions)
     : options_(options),
       host_(host),
+      ledger_(ledger),
       sessions_(sessions),
       table_(options.peers_max + 1, ByteReader(wire::hmac(options.entropy, {as_bytes("names")})).u64()) {}
 
@@ -85,10 +86,19 @@ bool Roster::contest(const Identity& newcomer) {
 
 bool Roster::is_name_free(const std::string& name, const Identity& newcomer) const {
   if (name == own_name_) return false;
-  if (const Peer* const holder = named(name); holder != nullptr && holder->is_alive()) return false;
+  const Peer* const holder = named(name);
+  const bool is_valid = !ledger_.is_revoked(newcomer.grant.id);
+  if (holder != nullptr && holder->is_alive()) return is_valid && ledger_.is_revoked(holder->identity.grant.id);
   // A server that an earlier proxy has saved, or whose task is silent, keeps its name for its own service.
-  const std::optional<TokenId> token = host_.token_of_server(name);
-  return !token || *token == newcomer.grant.id || *token == 0;
+  const TokenId token = host_.token_of_server(name).value_or(0);
+  if (token == 0 || token == newcomer.grant.id) return true;
+  if (!is_valid || ledger_.is_revoked(token)) return is_valid;
+  // A service that has got a new token is still the same service.
+  const Ledger::Entry* const earlier = ledger_.find(token);
+  if (earlier == nullptr) return false;
+  const std::vector<std::string> backends = backends_in(earlier->grant);
+  return std::all_of(backends.begin(), backends.end(),
+                     [&newcomer](const std::string& backend) { return allows_backend(newcomer.grant, backend); });
 }
 
 /// Returns a process's own name, and then its fallback names. A restart of this node does not change them, and other
@@ -202,6 +212,7 @@ void Roster::on_profile(Peer& peer, const announce::PeerProfile& profile) const 
   if (profile.version <= peer.heard_version) return;
   peer.heard_version = profile.version;
   peer.is_leaving = profile.is_leaving;
+  peer.keys = profile.keys;
   peer.tags = peer.is_proxy() ? profile.tags : task_tags(as_bytes(profile.tags), peer.identity.grant, options_);
 }
 

@@ -20,6 +20,7 @@
 #include <string_view>
 #include <utility>
 
+#include "trust/ledger.h"
 #include "trust/member_table.h"
 #include "trust/options.h"
 #include "trust/sessions.h"
@@ -34,6 +35,7 @@ struct Peer {
   // The newer session comes first. Two proxies that say hello at the same time use both.
   std::array<SessionId, 2> sessions{};
   std::string tags{};
+  announce::KeysMark keys{};
   std::uint64_t heard_version = 0;  // This is the version of the peer's last profile, or 0 before the first.
   std::string refusal{};            // If the peer's token is revoked or was expired, this says so.
   serf::Status status = serf::Status::kNone;
@@ -69,7 +71,7 @@ class Roster {
   };
 
   /// All arguments must outlive this object.
-  Roster(const Options& options, const Host& host, Sessions& sessions);
+  Roster(const Options& options, const Host& host, const Ledger& ledger, Sessions& sessions);
 
   void set_self(Instant now, std::string_view name, const Endpoint& address, Bytes tags);
   void set_news(const News& news);
@@ -87,6 +89,7 @@ class Roster {
   void on_response(Instant now, Peer& peer);
   void on_profile(Peer& peer, const announce::PeerProfile& profile) const;
   void refuse(Instant now, Peer& peer, std::string refusal);
+  void forget(Instant now, Peer& peer);
   void question(Peer& peer);
   void on_gossip(Instant now, const serf::MemberEvent& event);
 
@@ -99,6 +102,7 @@ class Roster {
   [[nodiscard]] const Peer* named(std::string_view name) const;
   /// Returns the newest peer at this gossip address, or null.
   [[nodiscard]] Peer* at(const Endpoint& address);
+  [[nodiscard]] bool has_peer_at(const Endpoint& address) const { return by_address_.contains(address); }
   [[nodiscard]] const std::map<PeerId, Peer>& peers() const { return peers_; }
   /// Returns the peers that are proxies.
   [[nodiscard]] const std::set<PeerId>& proxies() const { return proxies_; }
@@ -116,7 +120,6 @@ class Roster {
   [[nodiscard]] std::string name_for(const Session& session) const;
   [[nodiscard]] bool make_room();
   void erase(Peer& peer);
-  void forget(Instant now, Peer& peer);
   void copy_from_gossip(Instant now, std::string_view name, std::string_view said_by);
   /// Returns gossip's record of the peer, or null if it has none at the peer's address.
   [[nodiscard]] const serf::Member* rumour_of(const Peer& peer) const;
@@ -127,6 +130,7 @@ class Roster {
 
   const Options& options_;
   const Host& host_;
+  const Ledger& ledger_;
   Sessions& sessions_;
   MemberTable table_;
   std::string own_name_;

@@ -41,6 +41,19 @@ Bytes fields_at(std::string_view text, std::span<std::uint8_t> memory) {
   return {};
 }
 
+/// Returns where the next token begins that no comment sign precedes on its line.
+std::size_t find_outside_comments(std::string_view text, std::size_t from) {
+  std::size_t at = text.find(kTokenPrefix, from);
+  for (; at != std::string_view::npos; at = text.find(kTokenPrefix, at + 1)) {
+    const std::size_t line = text.find_last_of("\r\n", at) + 1;
+    const std::string_view before = text.substr(line, at - line);
+    std::string_view words = before;
+    const std::string_view first = take_word(words);
+    if (before.find('#') == std::string_view::npos && !first.starts_with(';') && !first.starts_with("//")) break;
+  }
+  return at;
+}
+
 Error no_token_in(std::string_view text) {
   const std::size_t at = text.find("shoal");
   const std::string_view rest = at == std::string_view::npos ? "" : text.substr(at + std::string_view("shoal").size());
@@ -73,8 +86,14 @@ Result<std::string> make_token(std::string_view root, const Grant& grant, const 
   return std::string(kTokenPrefix) + base64url_text(as_bytes(fields + checksum_of(as_bytes(fields))));
 }
 
+bool has_second_token(std::string_view text) {
+  const std::size_t first = find_outside_comments(text, 0);
+  return first != std::string_view::npos && find_outside_comments(text, first + 1) != std::string_view::npos;
+}
+
 Result<Token> parse_token(std::string_view text) {
-  const std::size_t at = text.find(kTokenPrefix);
+  std::size_t at = find_outside_comments(text, 0);
+  if (at == std::string_view::npos) at = text.find(kTokenPrefix);
   if (at == std::string_view::npos) return no_token_in(text);
   const Error damaged{0, "is a token that is cut off or changed; copy the whole line that `shoal token` has printed"};
   std::array<std::uint8_t, kTokenBytesMax> memory{};

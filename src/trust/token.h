@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/token_text.h"
 #include "trust/grant.h"
 #include "wire/hmac.h"
 
 namespace shoal::trust {
 
-inline constexpr std::string_view kTokenPrefix = "shoal1_";
 /// A longer node name would leave a sealed message too little room in serf's 1,024 bytes.
 inline constexpr std::size_t kNodeNameSizeMax = 100;
 
@@ -51,7 +51,9 @@ struct Token {
 /// Returns the token's text. The error says what is too long.
 [[nodiscard]] Result<std::string> make_token(std::string_view root, const Grant& grant, const Way& way);
 /// `text` may have other text before and after the token, and line breaks within it. The error is the rest of a message
-/// that begins with the name of a setting. It does not quote the token.
+/// that begins with the name of a setting. It does not quote the token. Of several tokens, the first one outside of a
+/// comment counts.
 [[nodiscard]] Result<Token> parse_token(std::string_view text);
+[[nodiscard]] bool has_second_token(std::string_view text);
 
 }  // namespace shoal::trust

@@ -21,6 +21,13 @@ std::string_view word_for(Refusal::Of of) {
   return of == Refusal::Of::kTask ? "task" : "proxy";
 }
 
+std::string phrase_for(const admin::TokenRow& token) {
+  std::string subject = token.name;
+  if (subject.empty() && !token.routes.empty()) subject = token.routes.front();
+  if (subject.empty()) subject = token.backends.empty() ? "operator" : token.backends.front();
+  return "the token " + token.id + " (" + plain_text(subject) + ")";
+}
+
 }  // namespace
 
 admin::TokenRow describe_token(const Grant& grant, const Ledger& ledger, std::int64_t unix_seconds) {
@@ -86,12 +93,8 @@ void TokenReport::add_expiry_finding(const admin::TokenRow& token, std::vector<a
   const std::int64_t expires_seconds = *token.expires_ms / 1000;
   const bool has_expired = token.state == "expired";
   if (expires_seconds - unix_seconds_ > kExpiryWarningSeconds || (has_expired && token.tasks == 0)) return;
-  std::string subject = token.name;
-  if (subject.empty() && !token.routes.empty()) subject = token.routes.front();
-  if (subject.empty()) subject = token.backends.empty() ? "operator" : token.backends.front();
   const std::string when = std::string(utc_text(expires_seconds, '-', ' ').view()) + " UTC";
-  out.push_back({"the token " + token.id + " (" + plain_text(subject) + ")",
-                 (has_expired ? "it has expired at " : "it expires at ") + when,
+  out.push_back({phrase_for(token), (has_expired ? "it has expired at " : "it expires at ") + when,
                  token.kind == "task" ? "running tasks stay, but a task that starts after that time is refused"
                                       : "its commands are refused after that time",
                  "replace it with a new one from `shoal token`, and then run `shoal token revoke " + token.id + "`",
@@ -124,6 +127,32 @@ void TokenReport::add_refusal_findings(std::vector<admin::Finding>& out) const {
                  admin::kInfo});
 }
 
+void TokenReport::add_seed_findings(const std::map<TokenId, SeedDigests>& seeds,
+                                    std::vector<admin::Finding>& out) const {
+  std::set<std::uint32_t> running = {digest_of_seed(guard_.self().address)};
+  for (const PeerId id : guard_.roster().proxies()) {
+    const Peer& peer = guard_.roster().peers().find(id)->second;
+    if (peer.is_alive()) running.insert(digest_of_seed(peer.identity.address));
+  }
+  std::size_t shown = 0;
+  for (const auto& [id, digests] : seeds) {
+    const auto reached = std::count_if(running.begin(), running.end(), [&own = digests](std::uint32_t proxy) {
+      return std::find(own.begin(), own.end(), proxy) != own.end();
+    });
+    const Ledger::Entry* const entry = ledger_.find(id);
+    if (entry == nullptr || reached > (running.size() > 1 ? 1 : 0)) continue;
+    const admin::TokenRow token = describe_token(entry->grant, ledger_, unix_seconds_);
+    if (token.state != "valid" || ++shown > kRefusalsShownMax) continue;
+    out.push_back({phrase_for(token),
+                   reached == 0 ? "its seeds name no proxy that is running"
+                                : "its seeds name only one of the " + std::to_string(running.size()) + " proxies",
+                   std::string(reached == 0 ? "" : "while that proxy is away, ") +
+                       "the token works only on machines that remember another proxy",
+                   "replace it with a new one from `shoal token`, and then run `shoal token revoke " + token.id + "`"});
+    out.back().is_about_phrase = true;
+  }
+}
+
 void TokenReport::add_findings(std::vector<admin::Finding>& out) const {
   for (const Dialer::Target& target : guard_.dialer().targets()) {
     if (target.trouble.empty()) continue;
@@ -145,6 +174,7 @@ void TokenReport::add_findings(std::vector<admin::Finding>& out) const {
 
 std::string TokenReport::why_without_proxy() const {
   if (guard_.has_live_proxy()) return {};
+  if (!guard_.own_refusal().empty()) return guard_.own_refusal();
   for (const Dialer::Target& target : guard_.dialer().targets()) {
     if (target.trouble.empty()) continue;
     return "the proxy at " + std::string(to_text(target.address).view()) + " is of no use: " + target.trouble;

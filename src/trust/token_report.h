@@ -10,6 +10,7 @@
 #include "admin/servers.h"
 #include "admin/tokens.h"
 #include "trust/guard.h"
+#include "trust/history.h"
 
 namespace shoal::trust {
 
@@ -24,6 +25,8 @@ class TokenReport {
   [[nodiscard]] admin::TokenList list() const;
   /// Adds a row for each task that its token keeps out of its backend, so that a deployment can see why.
   void add_refused_servers(std::vector<admin::Server>& out) const;
+  /// Warns of the tokens whose seeds lead to too few proxies. `seeds` is that of the proxy's History.
+  void add_seed_findings(const std::map<TokenId, SeedDigests>& seeds, std::vector<admin::Finding>& out) const;
   void add_findings(std::vector<admin::Finding>& out) const;
   /// If this node has no session with any proxy and knows a reason, this returns it.
   [[nodiscard]] std::string why_without_proxy() const;

@@ -12,6 +12,8 @@
 #include "route/claims.h"
 #include "target.h"
 #include "trust/guard.h"
+#include "trust/history.h"
+#include "trust/key_follower.h"
 #include "unit/trust/fixtures.h"
 #include "wire/crc32.h"
 
@@ -57,6 +59,17 @@ void check_ledger(std::string_view file) {
     SHOAL_ASSERT(copy.merge(page.message.lines, kToday) == 0);
   }
   for (const auto& [id, entry] : first.entries()) SHOAL_ASSERT(copy.is_revoked(id) == first.is_revoked(id));
+}
+
+void check_key_fetch(std::string_view text) {
+  const std::string history = History::from_file(text).file_text();
+  SHOAL_ASSERT(History::from_file(history).file_text() == history);
+  SHOAL_ASSERT(!remembered_keys_in(credential_of(operator_grant(3)), text).has_value());
+  RecordingHost host;
+  Ledger ledger;
+  const Guard guard(proxy_options(), host, ledger);
+  KeyFollower follower({}, guard, ledger, "", {std::string(32, 'k')}, 0);
+  SHOAL_ASSERT(follower.answer({}, message_in_frame(text).value_or(text)).message.empty());
 }
 
 template <typename Decode>
@@ -254,6 +267,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_round_trip(bytes, decode_hello);
   check_round_trip(bytes, decode_welcome);
   check_round_trip(bytes, decode_peer_profile);
+  check_round_trip(bytes, decode_key_request);
+  check_round_trip(bytes, decode_cluster_keys);
+  check_key_fetch(as_text(bytes));
   check_round_trip(bytes, decode_ledger_page);
   check_round_trip(bytes, decode_call_request);
   check_without_rules(bytes);

@@ -8,6 +8,7 @@
 
 #include "app/common/process.h"
 #include "base/safe_text.h"
+#include "base/token_text.h"
 #include "config/audience.h"
 #include "config/exit_codes.h"
 #include "config/limits.h"
@@ -44,7 +45,8 @@ int print_outcome(const cli::Outcome& outcome) {
 }
 
 void print_problem(const char* kind, const std::string& text) {
-  std::fprintf(stderr, "shoal: %s%s\n", kind, escape_unsafe(config::with_bounded_lines(text), "\n").c_str());
+  std::fprintf(stderr, "shoal: %s%s\n", kind,
+               escape_unsafe(config::with_bounded_lines(without_tokens(text)), "\n").c_str());
 }
 
 void print_errors(const std::vector<std::string>& errors) {

@@ -14,6 +14,8 @@
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/system.h"
+#include "trust/key_fetch.h"
+#include "trust/ledger.h"
 #include "trust/message_filter.h"
 
 namespace shoal::app {
@@ -60,6 +62,29 @@ trust::RootSecrets as_roots(const Secrets& secrets) {
   return out;
 }
 
+Error unusable_dir(const Result<void>& step) {
+  return {step.error().code, "trust.dir: " + step.error().message +
+                                 "; name a directory that shoal may write, or set trust.secret and gossip.key"};
+}
+
+bool lists_valid_token(const config::Trust& settings) {
+  const Result<std::string> bytes = reactor::read_file(ledger_path(settings), trust::Ledger::kFileBytesMax);
+  const std::int64_t now = reactor::wall_clock_ms() / 1000;
+  trust::Ledger ledger;
+  ledger.set_barred({settings.revoked.begin(), settings.revoked.end()});
+  return bytes.ok() && ledger.load(bytes.value(), now).ok() &&
+         std::any_of(ledger.entries().begin(), ledger.entries().end(), [&](const auto& row) {
+           return !ledger.is_revoked(row.first) && !trust::has_expired(row.second.grant, now);
+         });
+}
+
+std::optional<trust::ClusterKeys> remembered_keys(const config::Trust& settings, const trust::Credential& own) {
+  if (settings.cache_dir.empty()) return std::nullopt;
+  const Result<std::string> bytes =
+      reactor::read_file(remembered_keys_path(settings, own.grant.id), kTrustFileBytesMax);
+  return bytes.ok() ? trust::remembered_keys_in(own, bytes.value()) : std::nullopt;
+}
+
 void add_warning(Loaded& loaded, const config::Problem& warning) {
   loaded.warnings.push_back(warning);
   loaded.config.warnings.push_back(warning.text);
@@ -70,7 +95,9 @@ void add_warning(Loaded& loaded, const config::Problem& warning) {
 TrustSettings::TrustSettings(const Loaded& loaded) {
   if (loaded.config.role != Role::kSidecar) read_token(loaded);
   if (loaded.config.role != Role::kTask) read_secrets(loaded);
-  if (loaded.config.role == Role::kSidecar && loaded.config.trust.is_on()) imply_keyring(loaded);
+  if (loaded.config.role != Role::kSidecar || !loaded.config.trust.is_on()) return;
+  if (errors_.empty()) check_secrets(loaded.config.trust);
+  imply_keyring(loaded);
 }
 
 void TrustSettings::imply(std::string_view key, config::Words words, const config::Origin& origin) {
@@ -91,10 +118,7 @@ void TrustSettings::read_token(const Loaded& loaded) {
   const Given& source = source_.emplace(uses_file ? *file : *text);
   token_ = loaded.config.trust.token;
   if (uses_file) {
-    if (source.words[0].starts_with(trust::kTokenPrefix)) {
-      const std::string place = to_text(source.origin);
-      return errors_.push_back({place, "trust.token_file", place + ": names a file; put the token into SHOAL_TOKEN"});
-    }
+    if (has_token(source.words[0])) return;  // The settings have an error for that.
     const Result<std::string> bytes = reactor::read_file(source.words[0], kTrustFileBytesMax);
     if (!bytes.ok()) return refuse(source, "cannot be read: " + bytes.error().message);
     token_ = text_from_file(bytes.value());
@@ -107,7 +131,12 @@ void TrustSettings::read_token(const Loaded& loaded) {
     return refuse(source, "is an operator's token; give a task its own, from `shoal token --route ROUTE`");
   }
   if (!loaded.config.gossip.enabled) return;
-  imply_way(loaded, token.value().way);
+  trust::Way way = token.value().way;
+  if (const auto remembered = remembered_keys(loaded.config.trust, token.value().credential)) {
+    if (!remembered->keys.empty()) way.gossip_key = remembered->keys.front();
+    remembered_proxies_ = remembered->proxies;
+  }
+  imply_way(loaded, way);
   if (is_task) imply_service(loaded, grant);
 }
 
@@ -151,19 +180,31 @@ void TrustSettings::read_secrets(const Loaded& loaded) {
   imply("gossip.key", {base64_text(as_bytes(trust::gossip_key_of(as_text(secrets_.back()))))}, {});
 }
 
+/// Refuses a start with which the proxy would turn away the tokens that it has served before.
+void TrustSettings::check_secrets(const config::Trust& settings) {
+  const std::string fix =
+      "give the secret that the tokens were made with, or remove " + settings.dir + " to give up all tokens";
+  const trust::History history = saved_history(settings);
+  if (secrets_.empty() && !is_there(secret_path(settings))) {
+    if (!is_there(ledger_path(settings)) && !is_there(keyring_path(settings)) && history.secrets.empty()) return;
+    return errors_.push_back(
+        {{}, "trust.secret", "trust.secret is not set, and " + secret_path(settings) + " does not exist; " + fix});
+  }
+  const Result<Secrets> secrets = secrets_.empty() ? secrets_in_file(secret_path(settings)) : secrets_;
+  if (!secrets.ok() || !history.has_only_other_secrets(as_roots(secrets.value())) || !lists_valid_token(settings))
+    return;
+  const std::string subject = secrets_.empty() ? secret_path(settings) : "trust.secret";
+  errors_.push_back({{}, "trust.secret", subject + " has none of the secrets of the proxy's last start; also " + fix});
+}
+
 void TrustSettings::imply_keyring(const Loaded& loaded) {
   const config::Trust& settings = loaded.config.trust;
-  const bool is_first_start = !is_there(ledger_path(settings));
-  if (!is_first_start && secrets_.empty() && errors_.empty() && !is_there(secret_path(settings))) {
-    errors_.push_back({{},
-                       "trust.secret",
-                       "trust.secret is not set, and " + secret_path(settings) +
-                           " does not exist; give the secret that the tokens were made with, or remove " +
-                           settings.dir + " to give up all tokens"});
-  }
+  if (has_own_key(loaded)) return;
+  const trust::History history = saved_history(settings);
+  const bool is_first_start = !is_there(ledger_path(settings)) && history.secrets.empty();
   // A cluster that moves to tokens keeps gossiping as it does, because a new key would cut off its running tasks.
   const bool makes_key = is_first_start && !settings.reports_only;
-  if (!has_own_key(loaded) && (makes_key || is_there(keyring_path(settings)))) {
+  if (makes_key || history.keys || is_there(keyring_path(settings))) {
     imply("gossip.keyring_file", {keyring_path(settings)}, {});
   }
 }
@@ -175,6 +216,7 @@ void TrustSettings::complete(Loaded& loaded) const {
   if (!errors_.empty()) loaded.warnings.clear();
   config.trust.token = token_;
   config.trust.secrets = secrets_;
+  config.trust.remembered_proxies = remembered_proxies_;
   if (!loaded.errors.empty()) return;
   const std::optional<trust::Grant> grant = own_grant(config.trust);
   if ((grant || config.trust.is_on()) && config.node.name.size() > trust::kNodeNameSizeMax) {
@@ -182,6 +224,9 @@ void TrustSettings::complete(Loaded& loaded) const {
   }
   if (config.role == Role::kTask && !grant && reactor::environment_variable("SHOAL_TOKEN") == "") {
     add_warning(loaded, {{}, "trust.token", "SHOAL_TOKEN is empty, so this task has no token"});
+  }
+  if (grant && trust::has_second_token(token_)) {
+    add_warning(loaded, problem_with(*source_, "has several tokens, and only the first one counts; remove the others"));
   }
   if (!grant || config.role != Role::kTask) return;
   if (!config.gossip.enabled) return add_warning(loaded, problem_with(*source_, "has no effect: gossip is off"));
@@ -191,12 +236,16 @@ void TrustSettings::complete(Loaded& loaded) const {
 
 void refuse_forgotten_requirement(Loaded& loaded) {
   const config::Config& config = loaded.config;
-  if (!config.proxy.is_on || config.trust.is_on() || loaded.is_given("trust.require_token")) return;
-  if (!is_there(required_path(config.trust.dir.empty() ? config.proxy.dir + "/trust" : config.trust.dir))) return;
+  if (config.role != Role::kSidecar || config.trust.is_on() || loaded.is_given("trust.require_token")) return;
+  const std::string usual = config.proxy.is_on ? config.proxy.dir + "/trust" : config.trust.sidecars_default_dir;
+  const std::string mark = required_path(config.trust.dir.empty() ? usual : config.trust.dir);
+  if (!is_there(mark)) return;
   loaded.errors.push_back({{},
                            "trust.require_token",
-                           "trust.require_token is not set, but this proxy has required tokens before; add "
-                           "--require-token, or --require-token=false to trust any member"});
+                           std::string("trust.require_token is not set, but this ") +
+                               (config.proxy.is_on ? "proxy" : "sidecar") + " has required tokens before, as " + mark +
+                               " shows; add "
+                               "--require-token, or --require-token=false to trust any member"});
 }
 
 std::string objection_of_token(const config::Config& config) {
@@ -218,12 +267,19 @@ trust::RootSecrets given_secrets(const config::Trust& settings) { return as_root
 
 std::string ledger_path(const config::Trust& settings) { return settings.dir + "/tokens"; }
 
-Result<trust::RootSecrets> prepare_trust_dir(const config::Config& config) {
+std::string history_path(const config::Trust& settings) { return settings.dir + "/history"; }
+
+trust::History saved_history(const config::Trust& settings) {
+  const Result<std::string> bytes = reactor::read_file(history_path(settings), trust::History::kFileBytesMax);
+  return trust::History::from_file(bytes.ok() ? bytes.value() : "");
+}
+
+std::string remembered_keys_path(const config::Trust& settings, trust::TokenId id) {
+  return settings.cache_dir + "/" + std::string(kRememberedKeysPrefix) + trust::id_text(id);
+}
+
+Result<trust::RootSecrets> prepare_secrets(const config::Config& config) {
   const config::Trust& settings = config.trust;
-  const auto failure = [](const Result<void>& step) {
-    return Error{step.error().code, "trust.dir: " + step.error().message +
-                                        "; name a directory that shoal may write, or set trust.secret and gossip.key"};
-  };
   // If the directory is not needed for the secret or the key, the ledger's writer reports that it is missing.
   static_cast<void>(reactor::make_directories(settings.dir, 0700));
   if (settings.reports_only) {
@@ -238,18 +294,41 @@ Result<trust::RootSecrets> prepare_trust_dir(const config::Config& config) {
       reactor::fill_with_entropy(secret);
       const Result<void> saved =
           reactor::replace_file(secret_path(settings), base64_text(secret) + "\n", kSecretFileMode);
-      if (!saved.ok()) return failure(saved);
+      if (!saved.ok()) return unusable_dir(saved);
     }
     const Result<Secrets> read = secrets_in_file(secret_path(settings));
     if (!read.ok()) return Error{read.error().code, secret_path(settings) + " " + read.error().message};
     roots = as_roots(read.value());
   }
-  if (config.gossip.keyring_file == keyring_path(settings) && !is_there(keyring_path(settings))) {
-    const std::string key = base64_text(as_bytes(trust::gossip_key_of(roots.back())));
-    const Result<void> saved = reactor::replace_file(keyring_path(settings), "[\"" + key + "\"]\n", kSecretFileMode);
-    if (!saved.ok()) return failure(saved);
-  }
   return roots;
+}
+
+Result<void> prepare_keyring(const config::Config& config, const trust::RootSecrets& roots, trust::History& history,
+                             Log& log) {
+  const std::string path = keyring_path(config.trust);
+  if (config.gossip.keyring_file != path) return {};
+  // The proxy has had another secret for a while, and its key has come from that.
+  const bool has_stray_key = history.has_only_other_secrets(roots) && history.keys && history.keys->epoch == 0;
+  if (is_there(path) && !has_stray_key) return {};
+  std::string key = trust::gossip_key_of(roots.back());
+  if (history.keys && !has_stray_key && history.keys->digest != trust::digest_of_keys({key})) {
+    // The derived key may be one that a revoked member has.
+    wire::Digest fresh{};
+    reactor::fill_with_entropy(fresh);
+    key = as_text(fresh);
+    log.warn("the gossip key is lost, so the proxy makes a new one; members without a token cannot follow",
+             {{"file", path}});
+  }
+  history.keys = {0, trust::digest_of_keys({key})};
+  const Result<void> saved = reactor::replace_file(path, "[\"" + base64_text(as_bytes(key)) + "\"]\n", kSecretFileMode);
+  return saved.ok() ? saved : unusable_dir(saved);
+}
+
+bool has_changed_own_keyring(const config::Config& config, const trust::RootSecrets& roots,
+                             const std::vector<std::string>& keys) {
+  return config.gossip.keyring_file == keyring_path(config.trust) &&
+         std::none_of(roots.begin(), roots.end(),
+                      [&keys](const std::string& root) { return keys == std::vector{trust::gossip_key_of(root)}; });
 }
 
 trust::Way way_in(const config::Config& config, std::string gossip_key) {

@@ -4,14 +4,19 @@
 //   secret         the root secrets, one on each line, unless the settings give them
 //   keyring.json   the gossip keys, unless the settings give them or the cluster has never had one
 //   tokens         the ledger (trust/ledger.h), whose presence also shows that this is not the first start
+//   history        digests of the last secrets and keys (trust/history.h)
+//
+// A task or a command keeps only the file keys-ID, which has the proxies and keys that its token has last led to.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/log.h"
 #include "base/result.h"
 #include "config/load.h"
+#include "trust/history.h"
 #include "trust/token.h"
 
 namespace shoal::app {
@@ -32,6 +37,7 @@ class TrustSettings {
   void imply_way(const config::Loaded& loaded, const trust::Way& way);
   void imply_service(const config::Loaded& loaded, const trust::Grant& grant);
   void read_secrets(const config::Loaded& loaded);
+  void check_secrets(const config::Trust& settings);
   void imply_keyring(const config::Loaded& loaded);
   void imply(std::string_view key, config::Words words, const config::Origin& origin);
   void refuse(const config::Given& given, std::string_view what);
@@ -41,19 +47,31 @@ class TrustSettings {
   std::vector<std::vector<std::uint8_t>> secrets_;
   std::vector<config::Given> implied_;
   std::vector<config::Problem> errors_;
+  std::vector<std::string> remembered_proxies_;
   bool is_local_ = false;
 };
 
 // The functions below take settings that TrustSettings has completed.
 
-/// Adds an error if a proxy has lost --require-token. It would serve none of its tasks, and trust any other member.
+/// Adds an error if a proxy or sidecar has lost --require-token. It would serve none of its tasks, and trust any other
+/// member.
 void refuse_forgotten_requirement(config::Loaded& loaded);
 /// Returns the grant of the process's token, or nullopt if it has no token.
 [[nodiscard]] std::optional<trust::Grant> own_grant(const config::Trust& settings);
 /// Returns the secrets that the settings give, which may be none.
 [[nodiscard]] trust::RootSecrets given_secrets(const config::Trust& settings);
-/// Returns a proxy's secrets. At its first start, this makes the secret and the gossip key if they are not given.
-[[nodiscard]] Result<trust::RootSecrets> prepare_trust_dir(const config::Config& config);
+/// Returns a proxy's secrets. At its first start, this makes the secret if it is not given.
+[[nodiscard]] Result<trust::RootSecrets> prepare_secrets(const config::Config& config);
+/// Writes the proxy's own keyring file if it needs one that it lacks, and then resets the keys in `history`.
+[[nodiscard]] Result<void> prepare_keyring(const config::Config& config, const trust::RootSecrets& roots,
+                                           trust::History& history, Log& log);
+/// Returns true if `keys` come from the proxy's own keyring file, and are not those that it has derived.
+[[nodiscard]] bool has_changed_own_keyring(const config::Config& config, const trust::RootSecrets& roots,
+                                           const std::vector<std::string>& keys);
+[[nodiscard]] trust::History saved_history(const config::Trust& settings);
+[[nodiscard]] std::string history_path(const config::Trust& settings);
+inline constexpr std::string_view kRememberedKeysPrefix = "keys-";
+[[nodiscard]] std::string remembered_keys_path(const config::Trust& settings, trust::TokenId id);
 [[nodiscard]] std::string ledger_path(const config::Trust& settings);
 /// Returns the settings' way into the cluster, for a new token. `gossip_key` holds raw bytes.
 [[nodiscard]] trust::Way way_in(const config::Config& config, std::string gossip_key);

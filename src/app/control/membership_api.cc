@@ -66,7 +66,12 @@ std::vector<admin::Member> list_members(const GossipDriver& gossip) {
 }
 
 void run_key_operation(GossipDriver& gossip, serf::KeyOperation operation, Bytes key, ApiReply reply) {
-  const auto done = [reply](const serf::KeyTally& tally) { reply.json(to_json(describe_keys(tally))); };
+  const std::string warning = operation == serf::KeyOperation::kInstall ? gossip.key_change_warning() : "";
+  const auto done = [reply, warning](const serf::KeyTally& tally) {
+    admin::KeysAnswer answer = describe_keys(tally);
+    answer.warning = warning;
+    reply.json(to_json(answer));
+  };
   if (!gossip.key_operation(operation, key, done)) {
     reply.fail(409, "another key operation is in progress; try again in a few seconds");
   }

@@ -17,8 +17,8 @@ namespace {
 constexpr Duration kRevocationWaitMax = 3s;
 constexpr Duration kRevocationPollInterval = 10ms;
 constexpr std::size_t kRevocationsWaitingMax = 64;
-// A task needs only one seed that answers, and each seed makes the token longer.
-constexpr std::size_t kProxiesInTokenMax = 4;
+// So many addresses leave room for gossip.join among a token's seeds.
+constexpr std::size_t kProxiesInTokenMax = 12;
 
 std::int64_t unix_seconds_now() { return reactor::wall_clock_ms() / 1000; }
 
@@ -85,6 +85,7 @@ void TokenApi::create(const admin::TokenRequest& request, admin::ApiReply reply)
   if (!has_room) {
     return reply.fail(409, "the proxy lists 10,000 tokens, which is its limit; let the tasks of a service share one");
   }
+  gossip_.key_keeper()->on_token_made(grant.id, issued.value().description.seeds);
   const admin::TokenRow& about = issued.value().description.about;
   log_.info("a token is made",
             {{"token", about.id}, {"kind", about.kind}, {"routes", grant.routes}, {"backends", grant.backends}});

@@ -39,6 +39,8 @@ class ClusterJoiner {
   /// Call this instead of `start` if gossip is off.
   void start_alone();
   void on_settings_changed();
+  /// Tries once to join whoever has this address, as if it were a seed's.
+  void join_address(const Endpoint& to);
   /// Tries once to join the member with this name. Another node that has its address now is not joined.
   void seek(std::string_view name, const Endpoint& at);
   /// Returns true until the seeds, the members of the snapshot and those given to `seek` have each had a first attempt.
@@ -74,7 +76,6 @@ class ClusterJoiner {
   void resolve_seed(std::size_t index);
   void on_resolved(const reactor::Resolved& answer);
   void join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred = SIZE_MAX);
-  void join_address(const Endpoint& to);
   void rejoin_next();
   void arm() { timer_.at(earlier(seeds_->next_deadline(), gate_.next_deadline())); }
 

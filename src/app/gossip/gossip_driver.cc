@@ -23,7 +23,7 @@ GossipDriver::GossipDriver(reactor::Loop& loop, const config::Config& config, Lo
       address_(loop, config, log, [this] { check_address(); }),
       troubles_(config, log),
       snapshot_(loop, log),
-      keys_(loop, config.gossip, log),
+      keys_(loop, config.gossip, log, config.role != config::Role::kSidecar && !config.trust.token.empty()),
       runner_(
           loop, config,
           [this](const IpAddress& source) { return is_observer_ || !troubles_.shuts_out(loop_.now(), source); },
@@ -48,6 +48,7 @@ Result<void> GossipDriver::load_keys() {
 
 void GossipDriver::close() {
   if (trust_ != nullptr) trust_->close();
+  if (key_keeper_ != nullptr) key_keeper_->close();
   snapshot_.close();
 }
 
@@ -105,6 +106,10 @@ void GossipDriver::start(const Tags& tags) {
   if (trust_ != nullptr) {
     trust_->on_node_started();
     trust_->drive([meta](trust::Guard& guard, Instant now) { guard.set_tags(now, meta); });
+    key_keeper_ = std::make_unique<KeyKeeper>(loop_, config_, log_, runner_, joiner_, keys_, *trust_, troubles_);
+    if (trust_->guard().options().is_proxy()) {
+      key_change_ = std::make_unique<KeyChange>(loop_, runner_, keys_, *key_keeper_, *trust_);
+    }
   }
   if (!is_observer_) exposure_.start();
   joiner_.start(snapshot_.take_known());
@@ -177,15 +182,29 @@ void GossipDriver::open_lifeline(std::uint64_t number, std::string_view sidecar,
   });
 }
 
+std::string GossipDriver::reload_keys() {
+  std::string error = keys_.reload(runner_);
+  if (key_keeper_ != nullptr) key_keeper_->on_keys_changed();
+  return error;
+}
+
+std::string GossipDriver::key_change_warning() const {
+  return key_change_ == nullptr || key_change_->is_possible() ? "" : key_change_->warning_about_query();
+}
+
 bool GossipDriver::key_operation(serf::KeyOperation operation, Bytes key, KeyManager::Done done) {
-  if (keys_.is_busy() || (trust_ != nullptr && trust_->is_permitting())) return false;
-  if (trust_ == nullptr || !trust_->guard().options().is_proxy() || operation == serf::KeyOperation::kList) {
+  if (keys_.is_busy() || (key_change_ != nullptr && (trust_->is_permitting() || key_change_->is_busy()))) return false;
+  if (key_change_ == nullptr || operation == serf::KeyOperation::kList) {
     return keys_.begin_operation(runner_, operation, key, std::move(done));
   }
-  trust_->permit_key_change(operation, key,
-                            [this, operation, bytes = std::string(as_text(key)), done = std::move(done)] {
-                              SHOAL_ASSERT(keys_.begin_operation(runner_, operation, as_bytes(bytes), done));
-                            });
+  if (key_change_->is_possible()) {
+    key_change_->begin(operation, key, std::move(done));
+    return true;
+  }
+  trust_->permit_key_change(
+      operation, key, [this, operation, bytes = std::string(as_text(key)), done = std::move(done)] {
+        SHOAL_ASSERT(keys_.begin_operation(runner_, operation, as_bytes(bytes), done, key_change_->followers()));
+      });
   return true;
 }
 
@@ -249,6 +268,7 @@ void GossipDriver::find_trouble(std::vector<admin::Finding>& out) const {
   troubles_.add_findings(loop_.now(), out);
   if (ecs_tags_ != nullptr) ecs_tags_->find_trouble(out);
   if (trust_ != nullptr && started()) trust_->find_trouble(out);
+  if (key_keeper_ != nullptr) key_keeper_->find_trouble(out);
 }
 
 void GossipDriver::collect_news(const serf::Outbox& outbox) {
@@ -273,6 +293,7 @@ void GossipDriver::give_news() {
     give_troubles();
     if (!news_.user_events.empty()) user_events_.flush();
     if (!news_.keyring_changes.empty()) keys_.on_keyring_changed(runner_, news_.keyring_changes);
+    if (!news_.keyring_changes.empty() && key_keeper_ != nullptr) key_keeper_->on_keys_changed();
     news_.keyring_changes.clear();
     while (questions_.has_failed()) handler_.on_ask_failed(questions_.take_failed());
     if (std::exchange(news_.replaced, false)) joiner_.on_member_replaced();
@@ -325,7 +346,7 @@ void GossipDriver::give_joins() {
         questions_.send_deferred(now, ended.to, core, out);
       });
     }
-    joiner_.report_join(ended);
+    if (key_keeper_ == nullptr || !key_keeper_->on_join(ended)) joiner_.report_join(ended);
   }
   for (std::size_t i = 0; listener_ != nullptr && i < news_.joins.size(); ++i) {
     if (!news_.joins[i].is_rejoin) listener_->on_join(news_.joins[i]);
@@ -394,7 +415,10 @@ void GossipDriver::give_troubles() {
   news_.renames.clear();
   for (const serf::BlockedEvent& blocked : news_.blocked) troubles_.on_blocked(loop_.now(), blocked, advertise());
   news_.blocked.clear();
-  for (const serf::ForeignEvent& foreign : news_.foreign) troubles_.on_foreign(loop_.now(), foreign);
+  for (const serf::ForeignEvent& foreign : news_.foreign) {
+    const bool may_fetch = key_keeper_ != nullptr && foreign.why == swim::Refusal::kBadKey;
+    may_fetch ? key_keeper_->on_wrong_key(foreign) : troubles_.on_foreign(loop_.now(), foreign);
+  }
   news_.foreign.clear();
 }
 

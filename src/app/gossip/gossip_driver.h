@@ -25,6 +25,7 @@
 #include "app/gossip/cluster_joiner.h"
 #include "app/gossip/exposure_watch.h"
 #include "app/gossip/gossip_address.h"
+#include "app/gossip/key_change.h"
 #include "app/gossip/key_manager.h"
 #include "app/gossip/node_runner.h"
 #include "app/gossip/snapshot_file.h"
@@ -140,7 +141,7 @@ class GossipDriver final {
   /// The last words of a program that ends.
   void close();
   /// Reads the keyring file anew. Returns why it is not in force, or an empty string.
-  std::string reload_keys() { return keys_.reload(runner_); }
+  std::string reload_keys();
   /// Returns true if `key` is the primary key, which `shoal keys` may have changed since the start.
   [[nodiscard]] bool encrypts_with(Bytes key) const { return started() && node().keyring().is_primary(key); }
   void decrypt_also_with(Bytes key) { runner_.node().decrypt_also_with(key); }
@@ -150,6 +151,8 @@ class GossipDriver final {
   // For the operator's commands.
   /// One at a time: false while another is under way. `done` comes later, always.
   [[nodiscard]] bool key_operation(serf::KeyOperation operation, Bytes key, KeyManager::Done done);
+  /// Returns what the operator should know about a change of the keys that begins now, or an empty string.
+  [[nodiscard]] std::string key_change_warning() const;
   /// False: our own name, or none that a member can have.
   [[nodiscard]] bool force_leave(std::string_view node, bool prune);
   /// False: larger than serf::kUserEventLimit, or without a name.
@@ -187,6 +190,8 @@ class GossipDriver final {
   }
   /// Returns null if this process uses no tokens.
   [[nodiscard]] TrustDriver* trust() const { return trust_.get(); }
+  /// Returns null if this process uses no tokens, or has not started.
+  [[nodiscard]] KeyKeeper* key_keeper() const { return key_keeper_.get(); }
   /// Returns the id of the token that a member has proved, or 0.
   [[nodiscard]] trust::TokenId token_of(std::string_view member) const;
   /// 0 where gossip is off.
@@ -250,6 +255,8 @@ class GossipDriver final {
   ClusterJoiner joiner_;
   UserEventRelay user_events_;
   std::unique_ptr<TrustDriver> trust_;
+  std::unique_ptr<KeyKeeper> key_keeper_;
+  std::unique_ptr<KeyChange> key_change_;  // Only a proxy with tokens has one.
 };
 
 }  // namespace shoal::app

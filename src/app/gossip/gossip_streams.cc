@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "gossip/node_options.h"
 #include "gossip/seed_hint.h"
+#include "trust/key_fetch.h"
 
 namespace shoal::app {
 namespace {
@@ -96,9 +97,24 @@ void GossipStreams::on_failed(reactor::TcpStream& stream, reactor::StreamEnd why
 
 void GossipStreams::on_bytes(reactor::TcpStream& stream, Bytes bytes) {
   bytes_in_ += bytes.size();
+  Slot& slot = slots_[stream.index()];
+  const bool begins_key_request = std::exchange(slot.is_unread, false) && bytes[0] == trust::kKeyFetchByte;
+  if (begins_key_request || !slot.key_request.empty()) return on_key_request_bytes(stream, bytes);
   reading_ = &stream;
   handler_.on_stream_bytes(slots_[stream.index()].id, bytes);
   reading_ = nullptr;
+}
+
+void GossipStreams::on_key_request_bytes(reactor::TcpStream& stream, Bytes bytes) {
+  const std::optional<std::string_view> request =
+      trust::message_in_frame(slots_[stream.index()].key_request.append(as_text(bytes)));
+  if (!request) return;
+  // The answer fits into the kernel's buffer of a new connection.
+  const std::string answer =
+      trust::key_fetch_frame(key_desk_ == nullptr ? "" : key_desk_(*request, stream.peer().addr));
+  bytes_out_ += answer.size();
+  stream.finish_now(as_bytes(answer));
+  end_exchange(stream);
 }
 
 void GossipStreams::on_end(reactor::TcpStream& stream) {

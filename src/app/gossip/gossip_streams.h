@@ -5,7 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "app/gossip/gossip_lifelines.h"
@@ -30,10 +33,15 @@ class GossipStreams final : private reactor::StreamHandler {
     ~Handler() = default;
   };
 
+  /// Returns the answer to a request for the gossip keys (trust/key_fetch.h).
+  using KeyDesk = std::function<std::string(std::string_view request, const IpAddress& from)>;
+
   GossipStreams(reactor::Loop& loop, Handler& handler, bool accepts_lifelines);
 
+  /// The node never sees the bytes of such a request. It still counts the connection, and ends it if it takes too long.
+  void serve_key_requests(KeyDesk desk) { key_desk_ = std::move(desk); }
   /// Gives an accepted stream the id by which the node knows it.
-  void adopt(const reactor::TcpStream& stream, swim::StreamId id) { slots_[stream.index()].id = id; }
+  void adopt(const reactor::TcpStream& stream, swim::StreamId id) { slots_[stream.index()] = {id, false, true}; }
   /// Performs the connects, writes and closes queued in `outbox`. If a connection to be closed is an incoming lifeline,
   /// a sidecar keeps it open and moves it to inbound_lifelines().
   void carry_out(const serf::Outbox& outbox);
@@ -48,6 +56,8 @@ class GossipStreams final : private reactor::StreamHandler {
   struct Slot {
     swim::StreamId id = 0;        // The id is 0 while the node does not use the slot.
     bool has_peer_ended = false;  // True if the peer sent EOF while we were still writing.
+    bool is_unread = false;       // True if the peer has connected, and has sent nothing yet.
+    std::string key_request{};    // This is empty unless the peer asks for the gossip keys.
   };
 
   void on_accepted(reactor::TcpStream& stream) override;
@@ -62,6 +72,7 @@ class GossipStreams final : private reactor::StreamHandler {
   void write(swim::StreamId id, Bytes bytes);
   void finish(swim::StreamId id);
   void close(swim::StreamId id, const serf::Outbox& outbox);
+  void on_key_request_bytes(reactor::TcpStream& stream, Bytes bytes);
   void hand_over_lifeline(reactor::TcpStream& stream);
   void end_exchange(reactor::TcpStream& stream);
   void report_closed(const reactor::TcpStream& stream, std::string_view why, bool refused = false);
@@ -69,6 +80,7 @@ class GossipStreams final : private reactor::StreamHandler {
 
   reactor::Loop& loop_;
   Handler& handler_;
+  KeyDesk key_desk_;
   reactor::StreamPool pool_;
   std::vector<Slot> slots_;  // A slot has the same index as its stream in `pool_`.
   OutboundLifelines outbound_lifelines_;

@@ -1,14 +1,18 @@
 #include "app/gossip/key_manager.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
 namespace shoal::app {
 
-KeyManager::KeyManager(reactor::Loop& loop, const config::Gossip& settings, Log& log)
-    : loop_(loop), settings_(settings), log_(log), writer_(loop, settings, log), timer_(loop, [this] {
-        finish_operation();
-      }) {}
+KeyManager::KeyManager(reactor::Loop& loop, const config::Gossip& settings, Log& log, bool has_token)
+    : loop_(loop),
+      settings_(settings),
+      log_(log),
+      has_token_(has_token),
+      writer_(loop, settings, log),
+      timer_(loop, [this] { finish_operation(); }) {}
 
 Result<void> KeyManager::load() {
   if (!settings_.enabled) return {};
@@ -34,9 +38,27 @@ void KeyManager::on_keyring_changed(NodeRunner& runner, const FixedVector<serf::
   }
 }
 
+void KeyManager::take_keys(NodeRunner& runner, const std::vector<std::string>& keys) {
+  serf::KeyList list;
+  for (const std::string& raw : keys) {
+    serf::Key key;
+    SHOAL_ASSERT(key.assign(as_bytes(raw)));
+    list.push_back(key);
+  }
+  SHOAL_ASSERT(runner.node().set_keys({list.begin(), list.size()}, true));
+  // A command must not rewrite a keyring file that may be a member's.
+  if (!runner.node().is_observer()) static_cast<void>(save_keyring(runner.node().keyring()));
+}
+
+std::string KeyManager::change_own_keys(NodeRunner& runner, serf::KeyOperation operation, Bytes key) {
+  const wire::KeyResult result = runner.node().change_keys(operation, key);
+  return result == wire::KeyResult::kOk ? save_keyring(runner.node().keyring()) : std::string(to_text(result));
+}
+
 std::string KeyManager::save_keyring(const wire::Keyring& ring) {
   log_.info("gossip keys changed", {{"keys", ring.size()}});
   if (settings_.keyring_file.empty()) {
+    if (has_token_) return {};
     log_.warn(
         "the changed keys live in memory only; after a restart gossip.key is all that is known. Set "
         "gossip.keyring_file to keep them");
@@ -69,9 +91,11 @@ std::string KeyManager::reload(NodeRunner& runner) {
   return {};
 }
 
-bool KeyManager::begin_operation(NodeRunner& runner, serf::KeyOperation operation, Bytes key, Done done) {
+bool KeyManager::begin_operation(NodeRunner& runner, serf::KeyOperation operation, Bytes key, Done done,
+                                 std::size_t others_least) {
   if (tally_.busy() || !runner.started()) return false;
-  const std::size_t nodes = runner.node().swim().others_alive() + (runner.node().is_observer() ? 0 : 1);
+  const std::size_t others = std::max<std::size_t>(runner.node().swim().others_alive(), others_least);
+  const std::size_t nodes = others + (runner.node().is_observer() ? 0 : 1);
   const Duration timeout = runner.node().default_query_timeout();
   serf::QueryToken query = 0;
   runner.drive(

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "app/gossip/gossip_keys.h"
 #include "app/gossip/node_runner.h"
@@ -18,7 +19,8 @@ class KeyManager {
  public:
   using Done = std::function<void(const serf::KeyTally&)>;
 
-  KeyManager(reactor::Loop& loop, const config::Gossip& settings, Log& log);
+  /// `has_token` is true for a task or a command that can fetch the keys again after a restart.
+  KeyManager(reactor::Loop& loop, const config::Gossip& settings, Log& log, bool has_token);
 
   /// Reads the node's initial keys. An error message names the setting and explains the fix.
   [[nodiscard]] Result<void> load();
@@ -27,12 +29,18 @@ class KeyManager {
   /// Replaces the running node's keys with the contents of the keyring file, and logs the outcome. Returns why the
   /// file is not in force, or an empty string.
   std::string reload(NodeRunner& runner);
+  /// Gives the node the keys of a proxy, and saves them. The keys are raw bytes of valid sizes.
+  void take_keys(NodeRunner& runner, const std::vector<std::string>& keys);
+  /// Changes and saves only this node's keys. Returns an error message, or an empty string.
+  [[nodiscard]] std::string change_own_keys(NodeRunner& runner, serf::KeyOperation operation, Bytes key);
   /// Saves the node's keyring, and only then responds to the queries that requested the changes.
   void on_keyring_changed(NodeRunner& runner, const FixedVector<serf::KeyringChange>& changes);
 
   /// Sends the operation to every member, and calls `done` later with the results. Returns false, without calling
-  /// `done`, if another operation is running or the query cannot be sent.
-  [[nodiscard]] bool begin_operation(NodeRunner& runner, serf::KeyOperation operation, Bytes key, Done done);
+  /// `done`, if another operation is running or the query cannot be sent. At least `others_least` other members are
+  /// expected to respond, even if gossip knows fewer.
+  [[nodiscard]] bool begin_operation(NodeRunner& runner, serf::KeyOperation operation, Bytes key, Done done,
+                                     std::size_t others_least = 0);
   [[nodiscard]] bool is_busy() const { return tally_.busy(); }
   /// Returns true if the response belongs to the running operation.
   [[nodiscard]] bool on_response(const serf::ResponseEvent& response);
@@ -45,6 +53,7 @@ class KeyManager {
   reactor::Loop& loop_;
   const config::Gossip& settings_;
   Log& log_;
+  const bool has_token_;
   serf::KeyList initial_keys_;
   KeyringWriter writer_;
   serf::KeyTally tally_;

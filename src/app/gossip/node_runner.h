@@ -47,6 +47,7 @@ class NodeRunner final : private GossipStreams::Handler {
     is_driving_ = false;
   }
 
+  void serve_key_requests(GossipStreams::KeyDesk desk) { streams_.serve_key_requests(std::move(desk)); }
   void set_lifeline_done(OutboundLifelines::Done done) { streams_.outbound_lifelines().set_done(std::move(done)); }
   /// `send` must send the query `lifeline` by TCP. Its connection becomes the lifeline.
   void open_lifeline(std::uint64_t number, const std::function<void()>& send);

@@ -56,8 +56,10 @@ Result<void> TrustDriver::open(bool is_guest) {
 }
 
 Result<void> TrustDriver::open_for_proxy(trust::Options& options) {
-  Result<trust::RootSecrets> roots = prepare_trust_dir(config_);
+  Result<trust::RootSecrets> roots = prepare_secrets(config_);
   if (!roots.ok()) return roots.error();
+  history_at_start_ = saved_history(config_.trust);
+  if (Result<void> made = prepare_keyring(config_, roots.value(), history_at_start_, log_); !made.ok()) return made;
   options.role = trust::Options::Role::kProxy;
   options.roots = std::move(roots.value());
   options.credential = trust::credential_for(options.roots.front(), trust::proxy_grant());
@@ -95,6 +97,7 @@ void TrustDriver::settle() {
   if (file_ != nullptr) file_->follow();
   // Another name would end the sessions, and so take a task out of rotation.
   if (!guard_->roster().peers().empty()) runner_.node().keep_name();
+  if (on_settled_ != nullptr) on_settled_();
 }
 
 void TrustDriver::on_deadline() {

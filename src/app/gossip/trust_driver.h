@@ -39,6 +39,9 @@ class TrustDriver final : private trust::Host {
   void close();
   void set_server_tokens(ServerTokens tokens) { server_tokens_ = std::move(tokens); }
 
+  /// `callback` runs after each call of the Guard, and must not call drive().
+  void set_on_settled(std::function<void()> callback) { on_settled_ = std::move(callback); }
+
   /// Calls `command(guard, now)`, and returns its result.
   template <typename Command>
   decltype(auto) drive(Command&& command) {
@@ -53,6 +56,7 @@ class TrustDriver final : private trust::Host {
 
   [[nodiscard]] const trust::Guard& guard() const { return *guard_; }
   [[nodiscard]] const trust::Ledger& ledger() const { return ledger_; }
+  [[nodiscard]] const trust::History& history_at_start() const { return history_at_start_; }
   /// REQUIRES: this is a proxy.
   [[nodiscard]] const LedgerFile& file() const { return *file_; }
   [[nodiscard]] trust::TokenReport report() const { return {*guard_, ledger_, unix_seconds()}; }
@@ -88,6 +92,8 @@ class TrustDriver final : private trust::Host {
   NodeRunner& runner_;
   const ClusterJoiner& joiner_;
   trust::Ledger ledger_;
+  trust::History history_at_start_;
+  std::function<void()> on_settled_;
   std::unique_ptr<LedgerFile> file_;
   std::unique_ptr<trust::Guard> guard_;
   ServerTokens server_tokens_;

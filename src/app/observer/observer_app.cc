@@ -90,6 +90,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     gossip_.find_address([this] { gossip_.start({}); });
     loop_.run();
     if (etcd_ != nullptr) etcd_->close();
+    if (gossip_.key_keeper() != nullptr) gossip_.key_keeper()->close();
   }
 
  private:
@@ -124,6 +125,10 @@ class ObserverApp final : private GossipHandler, private GossipListener {
 
   void advance() {
     if (phase_ == Phase::kEnding && !(gossip_.started() && gossip_.node().swim().is_sending())) return loop_.stop();
+    if (phase_ == Phase::kReadingMembers && gossip_.key_keeper() != nullptr) {
+      const std::string& refusal = gossip_.key_keeper()->follower().refusal();
+      if (!refusal.empty()) return report(std::string(kObserverRefused) + refusal);
+    }
     if (phase_ == Phase::kReadingMembers && gossip_.joined() && calls_ != nullptr) enter(Phase::kAwaitingProxy);
     if (phase_ == Phase::kAwaitingProxy && gossip_.trust()->guard().has_live_proxy()) {
       const std::string& refusal = gossip_.trust()->guard().own_refusal();

@@ -40,6 +40,7 @@ Outcome tell_keys(const ControlReply& reply, Format format, bool lists) {
   if (keys.answered < keys.nodes)
     out.errors.push_back(std::to_string(keys.nodes - keys.answered) + " of " + std::to_string(keys.nodes) +
                          " members did not answer; run the command again before the next step");
+  if (!keys.warning.empty()) out.errors.push_back("warning: " + plain_text(keys.warning));
   if (!keys.complete()) out.exit_code = kExitFailed;
   return out;
 }

@@ -58,7 +58,7 @@ struct RecordingHost final : Host {
   }
   [[nodiscard]] const serf::Members& gossip() const override { return rumours.members(); }
   [[nodiscard]] bool has_joined() const override { return true; }
-  [[nodiscard]] std::int64_t unix_seconds() const override { return kToday; }
+  [[nodiscard]] std::int64_t unix_seconds() const override { return today; }
   [[nodiscard]] bool is_allowed(const IpAddress&) const override { return true; }
   [[nodiscard]] std::optional<TokenId> token_of_server(std::string_view node) const override {
     const auto found = servers.find(std::string(node));
@@ -75,6 +75,7 @@ struct RecordingHost final : Host {
   std::vector<std::string> responses;
   std::vector<Refusal> refusals;
   int key_permits = 0;
+  std::int64_t today = kToday;
 };
 
 }  // namespace shoal::trust::fixtures

@@ -131,7 +131,8 @@ struct Task {
     guard.on_seed(now, seed);
   }
   static Options options_of(std::uint8_t number, const std::string& backend) {
-    Options options{.role = Options::Role::kTask, .credential = credential_of(task_grant(number, "", backend))};
+    Options options{.role = Options::Role::kTask,
+                    .credential = credential_of(expiring(task_grant(number, "", backend), kToday + 90 * kDay))};
     options.entropy[1] = number;
     return options;
   }
@@ -207,6 +208,19 @@ TEST_CASE("two proxies that dial each other at once can ask each other, in whate
     CHECK(pair.can_ask(0));
     CHECK(pair.can_ask(1));
   }
+}
+
+TEST_CASE_FIXTURE(ContestedAddress,
+                  "a task that a clock in the future has refused is admitted once that is corrected") {
+  proxy.host.today = kToday + 100 * kDay;
+  proxy.hear_of(now, newcomer.name, newcomer.address);
+  run_for(5s, newcomer, newcomer);
+  CHECK(contains(newcomer.guard.own_refusal(), "has expired"));
+  CHECK(proxy.guard.members().get(newcomer.name) == nullptr);
+  proxy.host.today = kToday;
+  run_for(20s, newcomer, newcomer);
+  CHECK(newcomer.guard.own_refusal().empty());
+  CHECK(proxy.guard.members().get(newcomer.name) != nullptr);
 }
 
 TEST_CASE_FIXTURE(ContestedAddress, "a task at a dead task's address need not wait until that task counts as silent") {

@@ -161,7 +161,7 @@ TEST_CASE("a ledger that is full of tokens still takes revocations, and is saved
   }
 }
 
-TEST_CASE("a token is forgotten a month after its expiry, unless it is a task's and revoked") {
+TEST_CASE("a token is forgotten a month after its expiry, unless it is revoked") {
   Ledger old;
   old.put(expiring(task_grant(1, "a.com"), kToday - 29 * kDay));
   old.put(expiring(task_grant(2, "a.com"), kToday - 31 * kDay));
@@ -169,9 +169,10 @@ TEST_CASE("a token is forgotten a month after its expiry, unless it is a task's 
   old.put(expiring(operator_grant(4), kToday - 31 * kDay), kToday - 40 * kDay);
   Ledger ledger;
   CHECK(ledger.load(old.file_text(), kToday).value() == 0);
-  CHECK(ledger.entries().size() == 2);
+  CHECK(ledger.entries().size() == 3);
   CHECK(ledger.find(1) != nullptr);
   CHECK(ledger.is_revoked(3));
+  CHECK(ledger.is_revoked(4));  // The clock may be ahead, and the token good again once that is corrected.
 }
 
 TEST_CASE("the ids in trust.revoked are revoked only while the setting names them") {

@@ -102,6 +102,25 @@ TEST_CASE("a token ends where a line or a word of text follows it") {
   CHECK(contains(fault_of(first_release + "web"), "cut off or changed"));
 }
 
+TEST_CASE("a token in a comment counts only if there is no other") {
+  const Token token = parse_token(first_release).value();
+  const std::string old = make_token(kRoot, task_grant(9, "old.com"), {}).value();
+  for (const std::string comment : {"# ", "#SHOAL_TOKEN=", "  ; ", "// was ", "name=web # "}) {
+    for (const char* line_break : {"\n", "\r\n", "\r"}) {
+      const std::string text = std::string(comment).append(old).append(line_break).append(first_release);
+      CHECK(is_read_as(text, token));
+      CHECK_FALSE(has_second_token(text));
+    }
+  }
+  CHECK(is_read_as("# " + first_release, token));
+  CHECK(has_second_token(old + "\n" + first_release));
+}
+
+TEST_CASE("a token is hidden in a message, and a name that begins like one is not") {
+  CHECK(without_tokens("--node=" + first_release + ", " + first_release) == "--node=shoal1_..., shoal1_...");
+  CHECK_FALSE(has_token("shoal1_web shoal1_a_rather_long_name_of_a_backend"));
+}
+
 TEST_CASE("the error says what is wrong with a token, and does not quote it") {
   CHECK(contains(fault_of(""), "is not a token"));
   CHECK(contains(fault_of("Vb2HCZOYRUfN0WYeHYtZHxJxpYxkIcdHGxhh8AKBqQI="), "is not a token"));

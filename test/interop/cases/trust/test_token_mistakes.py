@@ -1,10 +1,12 @@
 """Tests what shoal says and does when a token or the setting that requires tokens is wrong or forgotten."""
 import pathlib
+import re
 import shlex
+import subprocess
 
-from rig import SHOAL, check, own_run_directory, test, wait_until
+from rig import SHOAL, check, free_port, own_network, own_run_directory, test, wait_until
 from rig.proxy.client import RoutedLoad
-from rig.trust.cluster import APP, SHOP, Commands, TokenProxy, serving, token_task
+from rig.trust.cluster import APP, SECRET, SHOP, Commands, TokenProxy, serving, token_task
 
 
 def deploy_fails(scene, pipeline, name, token, says, **settings):
@@ -55,5 +57,44 @@ def test_a_proxy_does_not_start_if_it_has_lost_its_requirement_of_tokens(scene):
     proxy.restart({"trust": {"require_token": None, "report_only": True}})
     proxy.restart({"trust": {"report_only": None}})
 
+    own_directory = Commands(STATE_DIRECTORY=scene.dir)
+    pathlib.Path(scene.path("trust")).mkdir()
+    pathlib.Path(scene.path("trust"), "required").touch()
+    own_directory.run("sidecar --local", 78, ["this sidecar has required tokens before"])
+
     Commands().run("task --token shoal1_x -- true", 64, ["set SHOAL_TOKEN, or use --token-file"])
     Commands(SHOAL_TOKEN="").run("config check task -- true", says=["SHOAL_TOKEN is empty"])
+
+
+@test(seconds=150)
+def test_no_error_shows_a_token_that_is_given_in_a_wrong_place(scene):
+    own_network()
+    own_run_directory()
+    token = Commands(SHOAL_TRUST_SECRET=SECRET).token(f"--route {APP} --seed 127.0.0.1:{free_port()}").text
+    pieces = {token[at:at + 12] for at in range(len("shoal1_"), len(token) - 12)}
+    lines = [["token", "revoke", f"x{token}"], [token]]
+    for command in ("task", "proxy", "token", "drain", "deploy", "share", "members", "keys", "explain"):
+        flags = set(re.findall(r"(?m)^ +(?:-\w, )?(--[a-z-]+)", Commands().run(f"help {command}")))
+        lines += [[command, token], [command, f"--unknown={token}"], *([command, flag, token] for flag in flags)]
+    for words in lines:
+        done = subprocess.run([SHOAL, *words], capture_output=True, text=True, timeout=30, check=False, cwd=scene.dir,
+                              stdin=subprocess.DEVNULL, env=Commands().env)
+        said = done.stdout + done.stderr
+        check(not any(piece in said for piece in pieces), f"{[word[:20] for word in words]} shows the token: {said}")
+    Commands().run(f"task --node {token} -- true", 78, ["is a token; put the token into SHOAL_TOKEN"])
+
+
+@test(seconds=120)
+def test_a_task_keeps_its_name_when_it_restarts_with_a_new_token(scene):
+    proxy = TokenProxy(scene)
+    bind = {"gossip": {"bind": f"127.0.0.1:{free_port()}"}}
+    task = serving(scene, proxy, "web-1", proxy.token(f"--route {APP}"), more=bind)
+    for end in (task.stop, task.kill):
+        token = proxy.token(f"--route {APP}")
+        end()
+        task.env = {"SHOAL_TOKEN": token.text}
+        task.start()
+        wait_until(lambda token=token: proxy.tokens()[token.id]["tasks"] == 1, 30, "the task's return")
+        wait_until(lambda: proxy.client.who(APP) == "web-1", 30, "the task's requests")
+        names = {row["node"] for row in proxy.get("/v1/servers")["servers"] if row["state"] == "serving"}
+        check(names == {"web-1"}, f"the task now has the name {names}")
