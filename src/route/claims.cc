@@ -165,6 +165,13 @@ std::string add_claims(std::string_view text, const Options& options, std::vecto
   return {};
 }
 
+const Options* options_of(const Claims& claims, std::string_view route) {
+  for (const ClaimedRoute& claimed : claims.routes) {
+    if (claimed.route == route) return &claimed.options;
+  }
+  return nullptr;
+}
+
 bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims) {
   return claimed.options.is_protected() && claimed.options.protection() != claims.shared.protection();
 }

@@ -29,6 +29,8 @@ struct Claims {
 };
 
 [[nodiscard]] Claims claims_of(const Declaration& declaration);
+/// Returns the options with which the route is claimed, or null if it is not claimed.
+[[nodiscard]] const Options* options_of(const Claims& claims, std::string_view route);
 /// Returns true if the route has a protection that the service's other routes lack. Until such a route is granted, a
 /// wider route of the same task would get its requests without that protection.
 [[nodiscard]] bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims);

@@ -12,7 +12,7 @@ constexpr std::ptrdiff_t kIdleDemandsMax = 16;
 template <typename List>
 auto find_demand(List& list, const Demands::Saved& like) {
   return std::find_if(list.begin(), list.end(), [&](const auto& demand) {
-    return demand.declaration == like.declaration && demand.version == like.version;
+    return demand.declaration == like.declaration && demand.version == like.version && demand.token == like.token;
   });
 }
 
@@ -70,18 +70,25 @@ void Demands::restore(const Saved& saved) {
   if (find_demand(list, saved) == list.end()) list.emplace_back(make_demand(saved)).is_restored = true;
 }
 
+void Demands::set_revoked(const RevokedTokens& revoked) {
+  for (auto& [backend, list] : by_backend_) {
+    for (Demand& demand : list) demand.is_revoked = revoked.contains(demand.token);
+  }
+}
+
 bool Demands::retire(std::string_view backend, bool knows_all_tasks, bool of_versions) {
   const auto list = by_backend_.find(backend);
   if (list == by_backend_.end()) return false;
   const std::size_t retired = std::erase_if(list->second, [=](const Demand& demand) {
-    return demand.is_idle() && (knows_all_tasks || !demand.is_restored) && (of_versions || demand.version.empty());
+    const bool knows_its_tasks = knows_all_tasks || !demand.is_restored || demand.is_revoked;
+    return demand.is_idle() && knows_its_tasks && (of_versions || demand.version.empty());
   });
   if (list->second.empty()) by_backend_.erase(list);
   return retired > 0;
 }
 
 bool Demands::is_superseded(const Demand& demand, const Choice& choice, const Tasks& tasks) {
-  if (demand.scope == Scope::kStandIn || demand.is_dismissed) return true;
+  if (demand.scope == Scope::kStandIn || demand.is_dismissed || demand.is_revoked) return true;
   const bool knows_its_tasks = tasks.are_all_known || !demand.is_restored;
   if (!demand.version.empty()) {
     // A chosen version may also change its own options, by restarting its tasks under the same tag.
@@ -170,15 +177,24 @@ bool Demands::protects(std::string_view backend) const {
   return std::any_of(list.begin(), list.end(), [](const Demand& demand) { return demand.declaration.is_protected(); });
 }
 
+const Options* Demands::valid_claim_of(std::string_view route, std::string_view backend) const {
+  const List& list = list_of(backend);
+  for (auto demand = list.rbegin(); demand != list.rend(); ++demand) {
+    const Options* const options = demand->is_revoked ? nullptr : options_of(demand->claims, route);
+    if (options != nullptr) return options;
+  }
+  return nullptr;
+}
+
 DemandIndexes Demands::indexes() const {
   DemandIndexes out;
   for (const auto& [backend, list] : by_backend_) {
     for (const Demand& demand : list) {
-      if (demand.scope == Scope::kAll)
+      if (demand.scope == Scope::kAll && !demand.is_revoked)
         out[backend].add(demand.claims, !demand.declaration.routes.empty(), demand.is_canary);
     }
     for (const Demand& demand : list) {
-      if (demand.scope != Scope::kAll) out[backend].add_protection(demand.claims);
+      if (demand.scope != Scope::kAll || demand.is_revoked) out[backend].add_protection(demand.claims);
     }
   }
   return out;
@@ -186,7 +202,9 @@ DemandIndexes Demands::indexes() const {
 
 void Demands::add_stripped_paths(std::string_view backend, StrippedPaths& out) const {
   const List& list = list_of(backend);
-  for (auto demand = list.rbegin(); demand != list.rend(); ++demand) out.add(demand->claims);
+  for (auto demand = list.rbegin(); demand != list.rend(); ++demand) {
+    if (!demand->is_revoked) out.add(demand->claims);
+  }
 }
 
 std::vector<std::string> Demands::backends() const {

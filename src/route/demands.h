@@ -47,6 +47,7 @@ class Demands {
     std::string version{};
     std::uint64_t since = 0;  // This is the last Choice::revision in which the version was chosen.
     Scope scope = Scope::kAll;
+    std::uint64_t token = 0;  // This is Permit::token of those tasks.
     friend bool operator==(const Saved&, const Saved&) = default;
   };
   /// Tasks sums up the tasks of one backend, for follow().
@@ -65,6 +66,8 @@ class Demands {
   void release(const Saved& task, bool is_dismissed = false);
   /// Adds a demand that was saved before the proxy started.
   void restore(const Saved& saved);
+  /// Reduces the demands of revoked tokens to their protection, which ends as soon as a chosen task is ready.
+  void set_revoked(const RevokedTokens& revoked);
   /// Forgets the backend's demands that have no task, and returns true if there were any. The tasks of a restored
   /// demand may not have been heard from yet, so such a demand stays unless `knows_all_tasks` is true. The demand of a
   /// version stays unless `of_versions` is true.
@@ -83,6 +86,8 @@ class Demands {
   [[nodiscard]] std::uint64_t first_change(const Saved& task) const;
   /// Returns true if the backend has a demand with protection.
   [[nodiscard]] bool protects(std::string_view backend) const;
+  /// Returns the options with which the newest demand of a valid token claims the route, or null.
+  [[nodiscard]] const Options* valid_claim_of(std::string_view route, std::string_view backend) const;
   /// Returns an index for each backend that has demands.
   [[nodiscard]] DemandIndexes indexes() const;
   /// Adds the routes of the backend's demands, newest first.
@@ -103,6 +108,7 @@ class Demands {
     bool is_dismissed = false;
     bool is_ending = false;
     bool is_canary = false;
+    bool is_revoked = false;
 
     [[nodiscard]] bool is_idle() const { return tasks + stand_ins == 0; }
   };

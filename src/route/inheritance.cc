@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "route/variant_order.h"
+
 namespace shoal::route {
 namespace {
 
@@ -27,13 +29,9 @@ std::vector<std::string> places_covering(std::string_view route) {
   return out;
 }
 
-/// Returns the routes that differ from `place` at most in their headers, in the order in which HAProxy tries them.
+/// Returns the routes that differ from `place` at most in their headers, those with the most headers first.
 std::vector<RouteRef> routes_at(const Routes& routes, const std::string& place) {
-  std::vector<RouteRef> out;
-  const std::string start = place + "[";
-  for (auto row = routes.lower_bound(start); row != routes.end() && row->first.starts_with(start); ++row) {
-    if (without_headers(row->first) == place) out.push_back(&*row);
-  }
+  std::vector<RouteRef> out = header_variants_of(routes, place);
   std::stable_sort(out.begin(), out.end(),
                    [](RouteRef a, RouteRef b) { return headers_of(a->first).size() > headers_of(b->first).size(); });
   if (const auto plain = routes.find(place); plain != routes.end()) out.push_back(&*plain);

@@ -26,6 +26,8 @@ namespace shoal::route {
 inline constexpr std::string_view kStripWord = "strip";
 /// This pair takes the place of text that could not be read, because that text may have been a protection.
 inline constexpr std::string_view kUnreadable = "require_repair";
+/// This pair closes a route that only a revoked token has claimed. It is never stored or sent.
+inline constexpr std::string_view kRevoked = "require_valid_token";
 
 /// Returns the name of the pair that holds an option for the route with this number, or for all routes if that is 0.
 [[nodiscard]] std::string stored_name(std::string_view option, std::size_t route_number);

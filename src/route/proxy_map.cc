@@ -16,6 +16,7 @@
 #include "route/inheritance.h"
 #include "route/path_guards.h"
 #include "route/percent.h"
+#include "route/variant_order.h"
 
 namespace shoal::route {
 namespace {
@@ -80,9 +81,10 @@ class ProxyMap {
     // every request that gets as far as those is passed to the script.
     if (has_deep_wildcard) by_key.try_emplace(key_in_map(kAnyHost));
     for (auto& [key, rows] : by_key) {
+      rows = in_order_of_trial(routes_, std::move(rows));
       const bool is_plain = rows.size() == 1 && without_headers(rows[0]->first) == rows[0]->first;
       const bool needs_script = !is_plain || (has_deep_wildcard && key.starts_with("*/"));
-      out_[key] = needs_script ? choice_between(key, std::move(rows)) : value_of(rows[0]->first, rows[0]->second);
+      out_[key] = needs_script ? choice_between(key, rows) : value_of(rows[0]->first, rows[0]->second);
     }
     return std::move(out_);
   }
@@ -124,22 +126,27 @@ class ProxyMap {
     }
   }
 
-  std::string choice_between(const std::string& key, std::vector<const Routes::value_type*> rows) {
-    std::stable_sort(rows.begin(), rows.end(), [](const auto* a, const auto* b) {
-      return headers_of(a->first).size() > headers_of(b->first).size();
-    });
+  std::string choice_between(const std::string& key, const RouteRefs& rows) {
     // HAProxy refuses a command that exceeds its buffer, and with it all later changes of the map. Users may lower the
     // buffer to 16 kB. kHeaderRoutesMax does not bound this value, because merged tables and proxy.routes add routes.
     constexpr std::size_t kValueSizeMax = 14'000;
-    std::string out = "&?" + std::to_string(key.size());
-    for (const Routes::value_type* row : rows) {
-      std::string headers;
-      for (const std::string& header : headers_of(row->first)) {
-        headers.append(headers.empty() ? "" : ",").append(percent_encoded(header, "-._~:"));
+    // If the value is too long, the unnamed variants are closed, the youngest first.
+    std::set<std::int64_t, std::greater<>> limits = {INT64_MAX};
+    for (const Routes::value_type* row : rows) limits.insert(std::max<std::int64_t>(row->second.unnamed_since_ms, 1));
+    for (const std::int64_t closed_from_ms : limits) {
+      std::string out = "&?" + std::to_string(key.size());
+      for (const Routes::value_type* row : rows) {
+        std::string headers;
+        for (const std::string& header : headers_of(row->first)) {
+          headers.append(headers.empty() ? "" : ",").append(percent_encoded(header, "-._~:"));
+        }
+        out.append("|").append(headers.empty() ? "-" : headers).append("|");
+        const bool is_closed = row->second.unnamed_since_ms >= closed_from_ms;
+        out += is_closed ? std::string(kClosedBackend) : value_of(row->first, row->second);
       }
-      out.append("|").append(headers.empty() ? "-" : headers).append("|").append(value_of(row->first, row->second));
+      if (out.size() <= kValueSizeMax) return out;
     }
-    return out.size() <= kValueSizeMax ? out : std::string(kClosedBackend);
+    return std::string(kClosedBackend);
   }
 
   /// Adds the entries for a list of address ranges, and returns the list's id.

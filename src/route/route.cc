@@ -166,6 +166,10 @@ std::string_view without_headers(std::string_view route) {
   return route.substr(0, start_of_conditions(route) + (is_exact(route) ? kExactMark.size() : 0));
 }
 
+std::string_view without_conditions(std::string_view route) {
+  return without_final(route.substr(0, start_of_conditions(route)), '/');
+}
+
 std::string_view header_conditions(std::string_view route) { return route.substr(without_headers(route).size()); }
 
 std::string_view path_with_mark(std::string_view route) { return without_headers(route).substr(host_of(route).size()); }

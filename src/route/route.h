@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <span>
 #include <string>
@@ -19,6 +20,7 @@
 #include <vector>
 
 #include "route/options.h"
+#include "route/permit.h"
 
 namespace shoal::route {
 
@@ -39,6 +41,10 @@ inline constexpr std::string_view kReservedPrefix = "shoal_";
 struct Target {
   std::string backend;
   Options options{};
+  Sponsor sponsor{};  // Only the targets in the route table have a sponsor.
+  // Router::in_force() sets this to the Unix time of the claim if the sponsor does not name the route
+  // (variant_order.h).
+  std::int64_t unnamed_since_ms = 0;
   friend bool operator==(const Target&, const Target&) = default;
 };
 using Routes = std::map<std::string, Target, std::less<>>;
@@ -72,6 +78,8 @@ struct Declaration {
 [[nodiscard]] bool is_exact(std::string_view route);
 /// Returns the route without its conditions on headers.
 [[nodiscard]] std::string_view without_headers(std::string_view route);
+/// Returns the plain route of which `route` is a variant, or else `route` itself.
+[[nodiscard]] std::string_view without_conditions(std::string_view route);
 /// Returns the route's conditions on headers, which are the last part of its text. The result is empty if it has none.
 [[nodiscard]] std::string_view header_conditions(std::string_view route);
 /// Returns the route's path, followed by kExactMark if the route is exact.

@@ -46,10 +46,11 @@ std::string map_preamble(std::string_view format) {
 /// Formats a demand as one line. A comma ends the routes, so that an empty list still takes up one field.
 std::string demand_line(const Demands::Saved& demand) {
   std::string out = demand.backend + " " + percent_encoded(demand.declaration.routes, "-._~/*") + ",";
-  if (!demand.version.empty()) {
+  if (!demand.version.empty() || demand.token != 0) {
     out += percent_encoded(demand.version, "-._~=") + "," + std::to_string(demand.since) + ",";
     out.append(1, static_cast<char>(demand.scope)).append(",");
   }
+  if (demand.token != 0) out += token_text(demand.token) + ",";
   return out + " " + demand.declaration.options.text() + "\n";
 }
 
@@ -66,6 +67,8 @@ std::optional<Demands::Saved> parse_demand_line(std::string_view line) {
   for (const Demands::Scope scope : {Demands::Scope::kKept, Demands::Scope::kStandIn}) {
     if (!out.version.empty() && encoded.starts_with(static_cast<char>(scope))) out.scope = scope;
   }
+  take_until(encoded, ',');
+  out.token = parse_token_text(take_until(encoded, ','));
   return out;
 }
 

@@ -14,7 +14,8 @@
 // The "#@" lines store the RouteTable. HAProxy skips them as comments, and shoal restores its routes from them alone.
 //
 // The "#!" lines store the Demands, each as "BACKEND ROUTES OPTIONS" with percent-encoded routes. A comma ends
-// ROUTES. The demand of a version continues there with "VERSION,SINCE,SCOPE,", which earlier releases skip.
+// ROUTES. The demand of a version continues there with "VERSION,SINCE,SCOPE,", and that of a token with
+// "VERSION,SINCE,SCOPE,TOKEN,". Earlier releases skip what they do not know.
 //
 // A file with a protected route has the format "1-protected". An older shoal would serve such a route without its
 // protection, and this name makes it refuse to start instead. The two formats do not differ otherwise.

@@ -19,12 +19,23 @@ bool take_time(std::string_view& text, std::int64_t& out) {
   return error == std::errc() && end == word.data() + word.size() && out >= 0 && out < kTimeMax;
 }
 
+std::string sponsor_text(std::string_view separator, const Sponsor& sponsor) {
+  if (sponsor.token == 0) return {};
+  return std::string(separator).append(sponsor.is_unnamed ? "~" : "@").append(token_text(sponsor.token));
+}
+
+Sponsor parse_sponsor(std::string_view word) {
+  const std::uint64_t token = word.starts_with('@') || word.starts_with('~') ? parse_token_text(word.substr(1)) : 0;
+  return {token, token != 0 && word.starts_with('~')};
+}
+
 std::string origin_word(const Origin& origin) {
   if (origin.version.empty()) return {};
   std::string out = " +" + percent_encoded(origin.version) + "," + std::to_string(origin.revision) + ",";
   if (!origin.is_takeover()) return out;
   out.append(percent_encoded(origin.former.backend)).append(",").append(std::to_string(origin.former_since_ms));
-  return out.append(",").append(percent_encoded(origin.former.options.text()));
+  out.append(",").append(percent_encoded(origin.former.options.text()));
+  return out.append(sponsor_text(",", origin.former.sponsor));
 }
 
 Origin parse_origin(std::string_view word) {
@@ -37,20 +48,22 @@ Origin parse_origin(std::string_view word) {
   const std::optional<std::string> options = percent_decoded(take_until(word, ','));
   if (!is_backend_name(backend) || backend.starts_with(kReservedPrefix)) return {};
   if (!options || !take_time(since, out.former_since_ms)) return {};
-  out.former = {backend, Options::from_text(*options)};
+  out.former = {backend, Options::from_text(*options), parse_sponsor(take_until(word, ','))};
   return out;
 }
 
 /// Shortens the entry's origin until the entry fits into a Page.
 void fit_origin(std::string_view route, Entry& entry) {
   const auto fits = [&] { return entry_line(route, entry).size() <= RouteTable::kLineMax; };
-  if (entry.origin.version.empty() || fits()) return;
+  if ((entry.origin.version.empty() && entry.target.sponsor.token == 0) || fits()) return;
   // A route that is given back without its protection stays closed until a task of its backend declares the options.
   Options& options = entry.origin.former.options;
   const bool is_protected = options.is_protected();
   options = Options(options.strips_prefix(), "");
   if (is_protected) options.put(kUnreadable, {"true"});
   if (!fits()) entry.origin = {};
+  // Only times that no clock has can make the line too long for its sponsor.
+  if (!fits()) entry.target.sponsor = {};
 }
 
 }  // namespace
@@ -63,8 +76,9 @@ bool Entry::is_newer_than(const Entry& other) const {
   const auto theirs = std::tie(other.version, since_ms, other.target.backend);
   if (ours != theirs) return ours > theirs;
   if (target.options != other.target.options) return target.options.outranks(other.target.options);
-  // An earlier release passes an entry on without its origin.
-  return origin_word(origin) > origin_word(other.origin);
+  // An earlier release passes an entry on without its sponsor and origin.
+  return std::pair(origin_word(origin), sponsor_text("", target.sponsor)) >
+         std::pair(origin_word(other.origin), sponsor_text("", other.target.sponsor));
 }
 
 std::string maintenance_key(std::string_view backend) { return ":" + std::string(backend); }
@@ -77,7 +91,7 @@ std::string to_text(const Entry& entry) {
   std::string out(entry.is_removed() ? kRemovedWord : entry.target.backend);
   out.append(" ").append(std::to_string(entry.since_ms)).append(" ").append(std::to_string(entry.version));
   if (const std::string& options = entry.target.options.text(); !options.empty()) out.append(" ").append(options);
-  return out.append(origin_word(entry.origin));
+  return out.append(sponsor_text(" ", entry.target.sponsor)).append(origin_word(entry.origin));
 }
 
 std::optional<Entry> parse_entry(std::string_view text) {
@@ -88,14 +102,17 @@ std::optional<Entry> parse_entry(std::string_view text) {
   if (!is_backend_name(backend) || backend.starts_with(kReservedPrefix)) return std::nullopt;
   const bool strips_prefix = Options::from_text(text).strips_prefix();
   std::string pairs;
+  Sponsor sponsor;
   for (std::string_view word; !(word = take_word(text)).empty();) {
     if (word.find('=') != std::string_view::npos) {
       pairs.append(word).append(" ");
     } else if (word.starts_with('+')) {
       entry.origin = parse_origin(word.substr(1));
+    } else if (sponsor.token == 0) {
+      sponsor = parse_sponsor(word);
     }
   }
-  entry.target = {std::string(backend), Options(strips_prefix, pairs)};
+  entry.target = {std::string(backend), Options(strips_prefix, pairs), sponsor};
   return entry;
 }
 

@@ -54,7 +54,9 @@ struct Entry {
 
 /// Serializes an entry as "BACKEND SINCE VERSION", followed by the options. BACKEND is "(removed)" for a tombstone.
 /// An origin comes last, as in "+version%3Dv2,REVISION,". That word has no equals sign, so earlier releases skip it.
-/// After a takeover the word continues with "BACKEND,SINCE,OPTIONS" of the former owner.
+/// After a takeover the word continues with "BACKEND,SINCE,OPTIONS" of the former owner, and then with its sponsor.
+/// A sponsor is the token's id in hex after "@", or after "~" if the token does not name the route. The entry's own
+/// sponsor is a word before the origin, which earlier releases skip too.
 [[nodiscard]] std::string to_text(const Entry& entry);
 /// Parses the output of to_text(). Ignores trailing tokens that are not options.
 [[nodiscard]] std::optional<Entry> parse_entry(std::string_view text);

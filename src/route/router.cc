@@ -6,6 +6,7 @@
 #include "route/answers.h"
 #include "route/inheritance.h"
 #include "route/option_values.h"
+#include "route/variant_order.h"
 
 namespace shoal::route {
 namespace {
@@ -58,6 +59,7 @@ std::string Router::guard_of(const std::string& route, const std::string& backen
 void Router::set_knowledge(const Knowledge& knowledge) {
   if (std::exchange(knowledge_, knowledge) == knowledge) return;
   has_news_ = true;
+  if (!revoked_backends_.empty()) ++rule_changes_;
   retire_all_demands();
 }
 
@@ -88,6 +90,7 @@ void Router::leave_backend(TaskId id, Claimant& claimant) {
   if (!task) return;
   uncount(*task);
   note_stripping(*task);
+  note_claims_changed(task->backend);
   const auto known = backends_.find(task->backend);
   known->second.tasks.erase(id);
   known->second.disputes.clear();
@@ -119,6 +122,8 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
   const Task& task = claimant.task;
   const bool was_counted = claimant.counted && claimant.counted->declaration == task.declaration;
   const bool ends_trial = claimant.counted && !claimant.counted->former.empty() && task.former.empty();
+  const bool is_changed = claimant.verdict.granted != verdict.granted || claimant.counted != task;
+  if (is_changed && verdict.is_admitted) note_claims_changed(task.backend);
   const std::optional<Task> tried = ends_trial && verdict.is_admitted ? claimant.counted : std::nullopt;
   if (!verdict.is_admitted) {
     leave_backend(id, claimant);
@@ -192,6 +197,10 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const Task& task, co
   const Entry* const entry = table_.find(route);
   const bool is_owned = entry != nullptr && !entry->is_removed();
   const bool is_own = is_owned && entry->target.backend == wanted.backend;
+  if (const std::string other = wanted.sponsor.is_unnamed ? variant_hiding(route, wanted.backend) : "";
+      !other.empty()) {
+    return refused("needs a token that names it, because it narrows " + about_route(other, "of another backend"));
+  }
   const OptionSpec* const conflict = is_own ? wanted.options.conflict_with(entry->target.options) : nullptr;
   if (is_own && conflict == nullptr) return {Outcome::kHeld};
   if (const std::string guard = guard_of(route, wanted.backend); !guard.empty()) {
@@ -199,7 +208,15 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const Task& task, co
                                                       "`; keep that name with --backend, or give `" + wanted.backend +
                                                       "` the same lines in the proxy's settings")};
   }
-  if (is_owned) {
+  if (is_owned && !is_own && wanted.sponsor.is_unnamed && !task.permit.backends.contains(entry->target.backend)) {
+    return refused("belongs to the backend `" + entry->target.backend +
+                   "`; get a token that names it with its conditions");
+  }
+  // No task can defend a route that a revoked token has set up, or a variant against the token that names it.
+  const bool is_outranked = is_owned && !is_own && wanted.sponsor.outranks(entry->target.sponsor);
+  const bool is_forfeit = is_owned && is_revoked(*entry) && valid_claim_of(route, entry->target.backend) == nullptr &&
+                          (is_own || !may_have_unknown_tasks(now_ms, *entry));
+  if (is_owned && !is_outranked && !is_forfeit) {
     const std::string& owner = entry->target.backend;
     const auto tasks = backends_.find(owner);
     if (tasks != backends_.end() && tasks->second.tasks.size() > tasks->second.tasks.count(id)) {
@@ -253,6 +270,26 @@ StrippedPaths Router::stripped_paths_of(std::string_view backend) const {
   return out;
 }
 
+std::string Router::variant_hiding(const std::string& route, const std::string& backend) const {
+  const Entry* const own = table_.find(route);
+  const bool is_held = own != nullptr && own->target.backend == backend;
+  if (is_held && !own->target.sponsor.is_unnamed && own->target.sponsor.token != 0) return {};
+  for (const auto& [other, target] : rules_.fixed) {
+    if (target.backend != backend && narrows_variant(route, other)) return other;
+  }
+  for (const char* const mark : {"[", "/["}) {
+    const std::string start = std::string(without_conditions(route)) + mark;
+    for (auto row = table_.rows().lower_bound(start); row != table_.rows().end() && row->first.starts_with(start);
+         ++row) {
+      const Entry& entry = row->second.entry;
+      const bool is_elder = !is_held || !entry.target.sponsor.is_unnamed || entry.since_ms < own->since_ms;
+      if (entry.is_removed() || entry.target.backend == backend || !is_elder) continue;
+      if (narrows_variant(route, row->first)) return row->first;
+    }
+  }
+  return {};
+}
+
 bool Router::has_too_many_header_routes(const std::string& route) const {
   const std::string_view plain = without_headers(route);
   if (plain.size() == route.size()) return false;
@@ -298,13 +335,19 @@ bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, c
   return found != tasks.end();
 }
 
-bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, const Task& task) {
+bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, const Claimant& claimant) {
   const auto& [route, wanted] = claimed;
+  const Task& task = claimant.task;
   const Entry* const entry = table_.find(route);
-  if (entry == nullptr || entry->target.options.pairs() == wanted.pairs() || rules_.fixed.contains(route)) return true;
+  if (entry == nullptr || rules_.fixed.contains(route)) return true;
+  if (entry->target.options.pairs() == wanted.pairs()) {
+    vouch_for(route, *entry, task, !grants(claimant.verdict, route));
+    return true;
+  }
   if (task.role != Role::kChosen) return true;
   if (task.is_canary && entry->origin.version != task.version) return false;
-  if (!task.is_ready || !knowledge_.has_peers_routes || are_options_wanted(now_ms, route, *entry, task)) return false;
+  if (!task.is_ready || !knowledge_.has_peers_routes) return false;
+  if (!is_revoked(*entry) && are_options_wanted(now_ms, route, *entry, task)) return false;
   // Proxies that see different tasks could overwrite each other's options forever. To break the tie, a proxy that has
   // already rewritten the options once gives way to options that sort after its own.
   if (const auto backend = backends_.find(task.backend); backend != backends_.end()) {
@@ -314,13 +357,14 @@ bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, co
   // Keep since_ms, the time at which the backend got the route. If that time advanced, the other proxies would see a
   // later, competing claim and restore their own entry.
   const std::int64_t version = std::max(now_ms, entry->next_version());
-  table_.put(route, {target_for(route, task.backend, wanted), entry->since_ms, version, entry->origin});
+  table_.put(route, {sponsored_target(claimed, task), entry->since_ms, version, entry->origin});
   has_news_ = true;
   return true;
 }
 
 std::string Router::objection_to_task(const Claimant& claimant) const {
   const Task& task = claimant.task;
+  if (revoked_.contains(task.permit.token)) return "the task's token is revoked; get a new one from `shoal token`";
   if (task.backend.starts_with(kReservedPrefix) || rules_.reserved.contains(task.backend)) {
     return "the proxy uses the name `" + task.backend + "` itself; choose another with --backend";
   }
@@ -368,7 +412,7 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
   if (task.declaration.routes.empty() && task.backend == rules_.default_backend) {
     routes.push_back({std::string(kAnyHost), claimant.claims.shared});
   }
-  const auto target_of = [&task](const ClaimedRoute& one) { return target_for(one.route, task.backend, one.options); };
+  const auto target_of = [&task](const ClaimedRoute& one) { return sponsored_target(one, task); };
   const bool is_routed = table_.is_owner(task.backend) || fixed_backends_.contains(task.backend);
   bool is_barred = false;
   for (const ClaimedRoute& claimed : routes) {
@@ -400,7 +444,7 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
     if (takes_it) write(now_ms, claimed.route, target_of(claimed), origin_for(claimed.route, task, is_routed));
     if (takes_it || claim.outcome == Outcome::kHeld) {
       out.granted.push_back(claimed.route);
-      if (!is_barred && !settle_options(now_ms, claimed, task)) out.has_pending_options = true;
+      if (!is_barred && !settle_options(now_ms, claimed, claimant)) out.has_pending_options = true;
     } else if (claim.outcome != Outcome::kRefused) {
       out.waits = true;
     } else if (out.refusal.empty() || claim.bars_task) {
@@ -426,6 +470,8 @@ void Router::write(std::int64_t now_ms, std::string_view route, const Target& ta
   const Entry* const before = table_.find(route);
   const std::int64_t version = std::max(now_ms, before == nullptr ? 0 : before->next_version());
   table_.put(route, {target, version, version, origin});
+  // A named variant can displace or hide the variants of other tasks.
+  must_review_all_ = must_review_all_ || (target.sponsor.token != 0 && route != without_conditions(route));
   has_news_ = true;
 }
 
@@ -436,7 +482,7 @@ void Router::merge(std::int64_t now_ms, std::string_view route, const Entry& the
   // Reassert our earlier entry if its backend still claims the route, and has had tasks since before the peer's entry
   // was made. Do so even if the peer's entry is a removal or names the same backend. Accepting such an entry would
   // advance since_ms, and a competing backend could then appear to have been first.
-  if (is_owned && ours->since_ms < theirs.since_ms) {
+  if (is_owned && ours->since_ms < theirs.since_ms && !theirs.target.sponsor.outranks(ours->target.sponsor)) {
     const auto owner = backends_.find(ours->target.backend);
     // A task on standby does not defend a route that the peer may have taken back from its version.
     const bool is_taken_back = theirs.is_removed() && !ours->origin.version.empty();
@@ -597,10 +643,14 @@ Routes Router::in_force_without(std::string_view removed) const {
     if (row.entry.is_removed() || route == removed || is_maintenance_key(route) || rules_.fixed.contains(route))
       continue;
     if (!is_allowed(route) || rules_.reserved.contains(target.backend)) continue;
-    out.emplace(route, Target{target.backend, options_in_force(route, target, false, demands[target.backend])});
+    const std::int64_t unnamed_since_ms = target.sponsor.is_unnamed ? std::max<std::int64_t>(row.entry.since_ms, 1) : 0;
+    out.emplace(route, Target{target.backend, options_in_force(route, target, false, demands[target.backend]),
+                              target.sponsor, unnamed_since_ms});
   }
+  undo_revoked(out, demands);
   if (rules_.applies_options) spare_challenges(out);
   inherit_protection(rules_.fixed, demands, out);
+  close_revoked(out);
   for (auto& [route, target] : out) {
     if (target.options.pairs().empty()) continue;
     target.options = target.options.without_off();

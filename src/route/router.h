@@ -25,6 +25,10 @@
 // normally wins. But if a proxy knows that the earlier owner had tasks the whole time, it reissues the earlier entry
 // with a higher version, and all proxies adopt that entry. A removal made during the partition is undone in the same
 // way.
+//
+// With tokens, each entry records the token behind it, so that a revocation can undo it (router_revocations.cc). A
+// variant that its token does not name takes nothing from another backend: neither the route, nor requests
+// (variant_order.h). It gives way to a task whose token does name it.
 #pragma once
 
 #include <cstdint>
@@ -70,6 +74,7 @@ class Router {
     bool is_canary = false;
     // While a reload of the task is on trial, these are its earlier declarations (router_trials.cc).
     std::vector<Declaration> former{};
+    Permit permit{};
     friend bool operator==(const Task&, const Task&) = default;
   };
   struct Grant {
@@ -119,6 +124,10 @@ class Router {
   void set_rules(Rules rules);
   void set_lines(BackendLines lines);
   void set_knowledge(const Knowledge& knowledge);
+  /// Takes the options of these tokens out of force. Call this after load(), and whenever the tokens change.
+  void set_revoked(RevokedTokens tokens);
+  /// Removes from the table the routes of revoked tokens that are no longer in force. Call this after any change.
+  void follow_revocations(std::int64_t now_ms);
   /// Adds or updates a task, and returns the verdict on its claims. The task must be alive and allowed to join its
   /// backend.
   const Grant& set_task(std::int64_t now_ms, TaskId id, Task task);
@@ -265,11 +274,13 @@ class Router {
                             const Target& wanted) const;
   /// Applies the task's options to a route that the task was granted. Returns false if the options cannot be changed
   /// yet, so the call must be retried.
-  [[nodiscard]] bool settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, const Task& task);
+  [[nodiscard]] bool settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, const Claimant& claimant);
   /// Returns true if the route's backend has, or may have, a task that declares the entry's options.
   [[nodiscard]] bool are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry,
                                         const Task& asker);
   [[nodiscard]] bool may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const;
+  /// Returns another backend's variant that would get all requests of an unnamed variant, or an empty string.
+  [[nodiscard]] std::string variant_hiding(const std::string& route, const std::string& backend) const;
   [[nodiscard]] bool has_too_many_header_routes(const std::string& route) const;
   /// Returns why the task may not join its backend, whatever routes it claims, or an empty string.
   [[nodiscard]] std::string objection_to_task(const Claimant& claimant) const;
@@ -334,6 +345,23 @@ class Router {
   /// Returns false if the route cannot be removed yet.
   [[nodiscard]] bool drop_unclaimed(std::int64_t now_ms, const std::string& route, const std::string& backend);
 
+  // The next methods are in router_revocations.cc.
+  [[nodiscard]] static Sponsor sponsor_for(const std::string& route, const Task& task);
+  [[nodiscard]] static Target sponsored_target(const ClaimedRoute& claimed, const Task& task);
+  [[nodiscard]] bool is_revoked(const Entry& entry) const { return revoked_.contains(entry.target.sponsor.token); }
+  /// May make the task's token the route's sponsor. REQUIRES: the task declares the entry's options.
+  void vouch_for(const std::string& route, const Entry& entry, const Task& task, bool is_new_claim);
+  /// Returns the options with which a valid token claims the route for the backend, or null.
+  [[nodiscard]] const Options* valid_claim_of(const std::string& route, const std::string& backend) const;
+  /// Returns true if the requests of a revoked route would, without it, stay with their service and lose no protection.
+  [[nodiscard]] bool is_dispensable(const std::string& route, const Entry& entry, const Routes& routes) const;
+  /// Replaces the options of revoked routes, and drops the dispensable ones. Those to be closed keep their sponsor.
+  void undo_revoked(Routes& routes, const DemandIndexes& demands) const;
+  /// Closes the routes that still have a revoked sponsor, and clears all sponsors.
+  void close_revoked(Routes& routes) const;
+  /// Counts a change if the backend's tasks may decide what becomes of a revoked route.
+  void note_claims_changed(std::string_view backend);
+
   Rules rules_;
   BackendLines lines_;
   Knowledge knowledge_;
@@ -354,7 +382,11 @@ class Router {
     std::int64_t until_ms = 0;
   };
   std::map<std::string, GivenUp> given_up_;  // A reload has given up these routes, which have yet to be removed.
-  std::uint64_t rule_changes_ = 0;           // This counts the changes of rules_ and demands_.
+  RevokedTokens revoked_;
+  Names revoked_backends_;                         // These backends have a route whose sponsor is revoked.
+  std::map<std::string, std::int64_t> withdrawn_;  // Holds Entry::since_ms of each revoked route that we have removed.
+  std::uint64_t revocations_followed_ = 0;         // This was changes() at the last call of follow_revocations().
+  std::uint64_t rule_changes_ = 0;                 // This counts the changes of rules_ and demands_.
   bool has_news_ = false;
   bool must_review_all_ = false;
 };

@@ -7,8 +7,12 @@ namespace shoal::route {
 
 Demands::Saved Router::demand_of(const Task& task) {
   const bool is_chosen = task.role == Role::kChosen;
-  return {task.backend, task.declaration, task.version, task.revision,
-          is_chosen ? Demands::Scope::kAll : Demands::Scope::kStandIn};
+  return {task.backend,
+          task.declaration,
+          task.version,
+          task.revision,
+          is_chosen ? Demands::Scope::kAll : Demands::Scope::kStandIn,
+          task.permit.token};
 }
 
 void Router::carry_demand_over(const Task& before, const Task& task) {

@@ -2,7 +2,7 @@
 # notifying the service manager.
 app_common_sources = files('advice.cc', 'haproxy_request.cc', 'host_settings.cc',
   'process_limits.cc', 'reload_signal.cc', 'service_manager.cc',
-  'settings_input.cc', 'system_roots.cc', 'trust_settings.cc')
+  'settings_input.cc', 'system_roots.cc', 'token_permits.cc', 'trust_settings.cc')
 app_common_deps = [base_dep, config_dep, reactor_dep, admin_dep, trust_dep]
 app_common_lib = static_library('app-common', app_common_sources, implicit_include_directories: false,
   cpp_args: app_common_root + version_args, dependencies: app_common_deps)

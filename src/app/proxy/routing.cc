@@ -169,6 +169,7 @@ std::set<std::string> Routing::served_hosts(bool needs_https) const {
   std::set<std::string> hosts;
   for (const auto& [route, target] : route_service_->routes()) {
     const std::string_view host = route::certificate_host_of(route);
+    if (target.options.is_on(route::kRevoked)) continue;
     const bool is_served = config_.proxy.routes.contains(route) || router_.tasks_of(target.backend) > 0;
     if (is_served && !host.empty() && !(needs_https && target.options.is_on(route::kPlainHttp))) hosts.emplace(host);
   }

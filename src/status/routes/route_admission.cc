@@ -100,6 +100,7 @@ bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& pub
   }
   route::Router::Task task{std::string(backend), *declaration, is_ready};
   task.former = declared_.former(record);
+  if (permit_of_) task.permit = permit_of_(record.token);
   if (!task.former.empty()) carry_clearance_over(record, *declaration);
   roles_.assign(record, router_.task(id), task);
   const auto& verdict = router_.set_task(unix_ms, id, std::move(task));

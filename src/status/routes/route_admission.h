@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -36,6 +37,9 @@ class RouteAdmission {
   /// Returns true if the task's server must stay closed, because HAProxy's map lacks its protection or is about to lose
   /// it. That happens to a task on standby whose protection differs from that of the chosen version.
   [[nodiscard]] bool withholds(const sidecar::TaskRecord& record, std::uint64_t published_changes);
+  using PermitOf = std::function<route::Permit(std::uint64_t token)>;
+  /// Call this only if the sidecar enforces tokens.
+  void set_permits(PermitOf permit_of) { permit_of_ = std::move(permit_of); }
   [[nodiscard]] TaskRoles& roles() { return roles_; }
   [[nodiscard]] const TaskRoles& roles() const { return roles_; }
   /// Returns and clears the set of task records whose routes were missing from HAProxy's map. The next call of `admits`
@@ -72,6 +76,7 @@ class RouteAdmission {
   const DeclaredRoutes& declared_;
   route::Router& router_;
   TaskRoles roles_;
+  PermitOf permit_of_;
   std::set<std::uint32_t> unpublished_;
   std::set<std::uint32_t> failed_;
   std::map<std::uint32_t, Clearance> cleared_;  // The key is the index of the task's record.

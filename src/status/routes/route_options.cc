@@ -11,6 +11,10 @@ namespace {
 
 /// Returns why HAProxy answers 503 instead of serving the route without its protection, or nullopt.
 std::optional<std::string> fault_of(const route::Options& options, const route::Router::Rules& rules) {
+  if (options.is_on(route::kRevoked)) {
+    return "only a revoked token has claimed the route; start its tasks with a valid token, or remove it with `shoal "
+           "routes --remove`";
+  }
   if (!rules.applies_options && options.is_protected()) {
     return "the route is protected, which needs `shoal proxy` and a HAProxy with Lua; send its clients to such a proxy";
   }
@@ -31,6 +35,7 @@ void describe_options(const route::Options& options, const route::Router::Rules&
   if (options.pairs().empty()) return;
   route::Options shown = options;
   shown.put(route::kMaintenance, {});
+  shown.put(route::kRevoked, {});
   row.options = shown.plain_words();
   row.ignores_options = !rules.applies_options;
   row.fault = fault_of(options, rules);

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "app/common/token_permits.h"
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/certificates/ticket_keys.h"
 #include "base/hash.h"
@@ -158,6 +159,7 @@ Result<std::size_t> load_routes(const config::Config& config, route::Router& rou
   std::size_t left_out = file.value().damaged_lines;
   for (const auto& [route, entry] : file.value().entries) left_out += router.load(route, entry) ? 0 : 1;
   for (const route::Demands::Saved& demand : file.value().demands) router.load(demand);
+  router.set_revoked(saved_revoked_tokens(config.trust));
   return left_out;
 }
 

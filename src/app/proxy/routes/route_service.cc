@@ -151,6 +151,7 @@ void RouteService::poll(bool is_catching_up, std::span<const haproxy::FileServer
     const std::vector<std::uint32_t> changed = router_.review(reactor::wall_clock_ms());
     news_.insert(news_.end(), changed.begin(), changed.end());
   }
+  router_.follow_revocations(reactor::wall_clock_ms());
   // Do not publish while routes are still being fetched from other proxies. If example.com/api had not arrived yet, its
   // requests would match the route example.com and reach the wrong backend.
   if (!is_catching_up && std::exchange(seen_changes_, router_.changes()) != router_.changes()) publisher_.invalidate();
@@ -199,6 +200,13 @@ void RouteService::on_published() {
                  {"fix", "copy the lines to the new backend, in the settings of every proxy"}});
     }
     if ((old != before->end() && old->second == target) || ++lines > kRoutesLoggedMax) continue;
+    if (target.options.is_on(route::kRevoked)) {
+      log_.warn("a route is closed, because only a revoked token has claimed it",
+                {{"route", route},
+                 {"backend", target.backend},
+                 {"fix", "start its tasks with a valid token, or remove it with `shoal routes --remove`"}});
+      continue;
+    }
     note_protection(route, old != before->end() ? old->second : route::Target{target.backend}, target.options);
     log_.info("route is in effect",
               {{"route", route}, {"backend", target.backend}, {"options", option_names(target.options)}});
@@ -215,6 +223,7 @@ void RouteService::on_published() {
 }
 
 void RouteService::note_protection(const std::string& route, const route::Target& before, const route::Options& after) {
+  if (before.options.is_on(route::kRevoked) || after.is_on(route::kRevoked)) return;
   if (before.options.protection() == after.protection() && !status::limits_more(after, before.options)) return;
   protection_changes_.add(before.backend, admission_.roles().revision_of(before.backend), route, before.options, after);
   if (!status::is_looser(after, before.options)) return;

@@ -47,6 +47,7 @@ class RouteService final : public sidecar::RouteJudge {
   /// from other proxies or etcd, so that the route table is incomplete.
   void poll(bool is_catching_up, std::span<const haproxy::FileServer> file_servers);
   void set_revisions(status::TaskRoles::RevisionOf of_rule) { admission_.roles().set_revisions(std::move(of_rule)); }
+  void set_permits(status::RouteAdmission::PermitOf permit_of) { admission_.set_permits(std::move(permit_of)); }
   void close() { publisher_.close(); }
 
   /// Returns the routes that were last given to the publisher. HAProxy may not have them yet.
