@@ -37,6 +37,7 @@ app_proxy_sources = files(
   'haproxy/proxy_inputs.cc',
   'haproxy/proxy_reloads.cc',
   'haproxy/publisher.cc',
+  'haproxy/revoked_sessions.cc',
   'haproxy/withheld_variables.cc',
   'memory/memory_guard.cc',
   'memory/proxy_processes.cc',

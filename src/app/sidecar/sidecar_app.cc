@@ -34,6 +34,7 @@
 #include "app/sidecar/sidecar_options.h"
 #include "app/sidecar/sidecar_view.h"
 #include "app/sidecar/silence_monitor.h"
+#include "app/sidecar/token_follower.h"
 #include "base/stop_time.h"
 #include "config/exit_codes.h"
 #include "gossip/member_status.h"
@@ -113,7 +114,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
             [this] { tell_core([](auto& core, Instant now, auto& out) { core.recheck(now, out); }); }),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
-                 [](const announce::Steering&) { return Error{0, "this is a sidecar"}; }),
+                 [](const announce::Steering&) {
+                   return Error{0, "this is a sidecar"};
+                 }),
         own_tags_(loop_, gossip_, control_.shares(), stop_),
         pool_file_(loop_, log_),
         streams_(loop_, config.haproxy.sockets,
@@ -222,8 +225,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     view_.set_trust(gossip_.trust());
     if (gossip_.trust() != nullptr) follow_token_holders(*gossip_.trust());
     if (etcd_ != nullptr) etcd_->start(*core_, control_, fate_.mark(), routing_.get());
-    failures_ = std::make_unique<FailureNotifier>(loop_, gossip_, etcd_.get(), *core_,
-                                              [this](std::string_view node, auto news) { tell_notice(node, news); });
+    failures_ = std::make_unique<FailureNotifier>(
+        loop_, gossip_, etcd_.get(), *core_, [this](std::string_view node, auto news) { tell_notice(node, news); });
     pool_file_.follow(*core_);
     view_.set_state_file(&pool_file_);
     reload_reporter_.start(*core_, routing_.get());
@@ -240,6 +243,11 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     };
     holders_ = std::make_unique<sidecar::TokenHolders>(core_->registry(), std::move(hooks));
     trust.set_server_tokens([this](std::string_view node) { return holders_->token_of_server(node); });
+    if (!config_.trust.is_enforced()) return;
+    const auto cut_off = [this](std::size_t proxy, std::uint32_t row) {
+      tell_core([=](sidecar::Core& core, Instant, auto&) { core.instance(proxy).cut_off(row); });
+    };
+    tokens_ = std::make_unique<TokenFollower>(loop_, config_, log_, trust, *core_, routing_.get(), cut_off);
   }
 
   void start_routing() {
@@ -368,6 +376,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (routing_ != nullptr) routing_->close();
     config_writer_.close();
     failures_.reset();
+    tokens_.reset();
     if (etcd_ != nullptr) etcd_->close();
     control_.close();
     if (rpc_ != nullptr) rpc_->close();
@@ -511,6 +520,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     service_manager_.status(view_.take_line());
     if (!gossip_.started()) return;
     if (etcd_ != nullptr) follow_etcd();
+    if (tokens_ != nullptr) tokens_->poll();
     if (holders_ != nullptr && !gossip_.trust()->guard().options().reports_only) {
       holders_->poll(gossip_.trust()->ledger().revocations(), core_->has_read_all_tables());
     }
@@ -685,8 +695,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::HangUps lifelines_;
   std::unique_ptr<SilenceMonitor> silence_;          // From `start` on.
   std::unique_ptr<HangProbes> hangs_;                // From `start` on.
-  std::unique_ptr<FailureNotifier> failures_;            // From `start` until the end of the stop.
+  std::unique_ptr<FailureNotifier> failures_;        // From `start` until the end of the stop.
   std::unique_ptr<sidecar::TokenHolders> holders_;   // From `start` on, if tokens are checked.
+  std::unique_ptr<TokenFollower> tokens_;            // From `start` until the end of the stop, if they are enforced.
   std::unique_ptr<CloudWatchPublisher> cloudwatch_;  // From `start` on, if there is a namespace.
   reactor::Timer timer_;
   reactor::Timer ready_timer_;

@@ -73,7 +73,8 @@ Outcome tell_revocation(const ControlReply& reply, Format format) {
   if (format.json) out.out = to_json(result) + "\n";
   if (!result.missed_by.empty()) {
     out.errors.push_back("no answer from " + list_cell(result.missed_by, "") +
-                         "; a proxy accepts the token until it has heard from one of the others");
+                         "; such a proxy's HAProxy sends requests to the token's tasks until its shoal has heard from "
+                         "another proxy; bring it back and repeat this command, or stop those tasks");
   }
   if (!result.save_error.empty()) {
     out.errors.push_back("the revocation is not saved: " + plain_text(result.save_error) + "; add " + id +

@@ -80,9 +80,9 @@ void RetiredProcess::meter_now(Instant now) {
   if (stage_ == Stage::kIdle) poll_at_ = earlier(poll_at_, now);
 }
 
-bool RetiredProcess::shut_down(std::uint32_t tag) {
+bool RetiredProcess::shut_down(std::uint32_t tag, bool needs_retry) {
   const bool list_fits = session_list_fits(process_, reply_.size());
-  if (!is_active() || !list_fits || !retries_after_shutdown(process_.version.view())) return false;
+  if (!is_active() || !list_fits || (needs_retry && !retries_after_shutdown(process_.version.view()))) return false;
   for (Watched& watched : watched_) {
     if (watched.tag != tag || watched.is_done) continue;
     listings_left_ = kListingsMax;

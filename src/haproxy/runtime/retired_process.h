@@ -91,8 +91,9 @@ class RetiredProcess {
   [[nodiscard]] bool watch(Instant now, const BackendName& backend, const ServerName& server, std::uint32_t id,
                            std::uint32_t tag, std::uint32_t backend_id = 0);
 
-  /// Ends the requests of the server that is watched with `tag`. False if it has none, or they would not be retried.
-  bool shut_down(std::uint32_t tag);
+  /// Ends the requests of the server that is watched with `tag`. False if it has none, or if they would not be
+  /// retried although `needs_retry` is true.
+  bool shut_down(std::uint32_t tag, bool needs_retry = true);
 
   [[nodiscard]] bool is_active() const { return stage_ != Stage::kNone; }
   [[nodiscard]] const Info& process() const { return process_; }

@@ -203,10 +203,10 @@ class RuntimeSession final {
     return retired_[slot].watch(now, backend, server, id, tag, backend_id);
   }
   /// Ends the requests of the server that is watched with `tag`, in the old processes that retry them then. False if
-  /// there is none.
-  bool shut_down_old(std::uint32_t tag) {
+  /// there is none. Without `needs_retry`, it does so in all old processes.
+  bool shut_down_old(std::uint32_t tag, bool needs_retry = true) {
     bool is_asked = false;
-    for (RetiredProcess& retired : retired_) is_asked = retired.shut_down(tag) || is_asked;
+    for (RetiredProcess& retired : retired_) is_asked = retired.shut_down(tag, needs_retry) || is_asked;
     return is_asked;
   }
   /// Returns how many old processes the session has stopped asking before they ended.

@@ -103,6 +103,7 @@ void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool 
   server.speaks_http2 = task.announcement->role.speaks_http2;
   server.speaks_tls = task.announcement->role.speaks_tls;
   server.is_protected = task.announcement->role.is_protected;
+  if (task.token != 0) server.token = task.token;
   // Leave a server out of the time-to-rotation metric if it was in rotation before its task announced itself.
   if (server.observed().in_rotation()) server.task.count_once(task.announcement.ready_since());
   if (slot != SlotTable::kNone) slots_.adopt(now, slot, row);

@@ -69,6 +69,10 @@ class HaproxyInstance final {
   bool shut_down_sessions(const TaskRecord& task) {
     return !options_.dry_run && session_.level() == haproxy::Level::kAdmin && shutdowns_.request(task, session_);
   }
+  /// Ends the websockets and requests of a server whose token is revoked, as soon as it is out of rotation.
+  void cut_off(std::uint32_t row) {
+    if (!options_.dry_run) shutdowns_.cut_off(row);
+  }
   /// Sends the next batch of commands, if one is due. Call this after every input event.
   void advance(Instant now, Outbox& out);
   [[nodiscard]] Instant next_deadline() const;

@@ -17,7 +17,31 @@ bool SessionShutdowns::request(const TaskRecord& task, haproxy::RuntimeSession& 
 
 Instant SessionShutdowns::next_deadline() const {
   if (!due_.empty()) return Instant{};
-  return waiting_.empty() ? kNever : list_at_;
+  return earlier(waiting_.empty() ? kNever : list_at_, cut_.empty() ? kNever : cut_at_);
+}
+
+bool SessionShutdowns::add_shutdown(std::uint32_t row, haproxy::RuntimeSession& session) const {
+  haproxy::Command command{.kind = haproxy::CommandKind::kShutdownSessions, .tag = row};
+  command.backend = table_[row].backend;
+  command.server = name_in_haproxy(table_[row], registry_.server_prefix());
+  return session.add(command);
+}
+
+bool SessionShutdowns::add_cuts(Instant now, haproxy::RuntimeSession& session) {
+  if (now < cut_at_) return false;
+  cut_at_ = now + kCutGap;
+  bool has_added = false;
+  std::erase_if(cut_, [&](const auto& cut) {
+    const Server& server = table_[cut.first];
+    // A task with a valid token may have taken the row over.
+    if (!server.used || server.token != cut.second || session.level() != haproxy::Level::kAdmin) return true;
+    const Observed& observed = server.observed();
+    const bool is_busy = observed.present && !observed.drained;
+    if (is_busy && !observed.in_rotation()) has_added = add_shutdown(cut.first, session) || has_added;
+    session.shut_down_old(cut.first, false);
+    return !is_busy && !observed.in_rotation() && !server.old.may_exist();
+  });
+  return has_added;
 }
 
 bool SessionShutdowns::is_silent_and_out(std::uint32_t row) const {
@@ -31,13 +55,10 @@ bool SessionShutdowns::add_commands(Instant now, haproxy::RuntimeSession& sessio
   // Only old HAProxy versions retry the aborted requests, and HAProxy may have been upgraded since request() was
   // called.
   const bool retries = haproxy::retries_after_shutdown(session.info().version.view());
-  bool has_added = false;
+  bool has_added = add_cuts(now, session);
   for (std::uint32_t row = 0; due_.take(row);) {
     if (!retries || !is_silent_and_out(row)) continue;
-    haproxy::Command command{.kind = haproxy::CommandKind::kShutdownSessions, .tag = row};
-    command.backend = table_[row].backend;
-    command.server = name_in_haproxy(table_[row], registry_.server_prefix());
-    has_added = session.add(command) || has_added;
+    has_added = add_shutdown(row, session) || has_added;
   }
   waiting_.erase_if([&](std::uint32_t row) { return !retries || !is_silent_and_out(row); });
   if (waiting_.empty() || now < list_at_) return has_added;

@@ -311,6 +311,8 @@ class Server {
   bool speaks_http2 = false;       // True if the task has announced that its worker speaks HTTP/2.
   bool speaks_tls = false;         // True if the task has announced that its worker speaks TLS.
   bool is_protected = false;       // True if the task's routes have the option `auth` or `allow`.
+  // This is the token of the last task that has claimed the server, which may have given the server up since.
+  std::uint64_t token = 0;
 
   // The following methods record what HAProxy reports about the server.
   void observe(Instant now, const haproxy::ServerRow& row);

@@ -191,6 +191,7 @@ TEST_CASE("The sessions of a watched server are shut down one by one, in release
   b.process.take_over(b.now, b.info, 0);
   REQUIRE(b.watch("one", 7, 1));
   CHECK(!b.process.shut_down(1));
+  CHECK(b.process.shut_down(1, false));
   b.info.version.assign_cut("2.6.12-1+deb12u4");
   b.process.take_over(b.now, b.info, 0);
   REQUIRE(b.watch("one", 7, 1));

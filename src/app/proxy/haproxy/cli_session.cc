@@ -64,7 +64,8 @@ void CliSession::on_opened() { static_cast<void>(stream_.write(as_bytes(std::str
 void CliSession::send_more() {
   const std::size_t window = framing_.is_master ? 1 : kCommandsInFlightMax;
   while (sent_ < commands_.size() && sent_ - replies_.size() < window) {
-    if (!stream_.write(as_bytes((framing_.is_master ? "@1 " : "") + commands_[sent_] + "\n"))) return;
+    const bool needs_prefix = framing_.is_master && !commands_[sent_].starts_with('@');
+    if (!stream_.write(as_bytes((needs_prefix ? "@1 " : "") + commands_[sent_] + "\n"))) return;
     ++sent_;
   }
 }

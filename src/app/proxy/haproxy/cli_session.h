@@ -1,6 +1,7 @@
 // CliSession is a short-lived connection to HAProxy's runtime socket, for the rare but long commands that update maps
 // and certificates. It is separate from the connection on which the sidecar manages servers. All commands of a session
-// reach the same HAProxy process, unless the socket is a master socket.
+// reach the same HAProxy process, unless the socket is a master socket. There, a command goes to the current process,
+// unless it names another one with a prefix such as "@!PID".
 #pragma once
 
 #include <functional>
