@@ -21,6 +21,7 @@ Core::Core(const Options& options, Rng rng, Instant now)
       probes_(registry_, options_.policy, shared_.connects, shared_.rng.fork()),
       proxies_(options.sockets.size()) {
   SHOAL_ASSERT(!options.sockets.empty());
+  registry_.endpoints().on_start(now);
   for (std::size_t i = 0; i < options.sockets.size(); ++i) {
     proxies_.emplace_back(shared_, i, shared_.rng.fork(), now);
   }
@@ -150,6 +151,16 @@ void Core::remember(Instant now, const LastServer& server, Outbox& out) {
     if (!registry_[index].is_further()) probes_.probe_gossip_port(now, registry_[index]);
     if (registry_[index].by_key && options_.has_keys) registry_.endpoints().withhold(index, now + kEtcdReadWithin);
   }
+  pump(now, out);
+}
+
+void Core::restore_tenures(Instant now, std::span<const SavedTenure> tenures) {
+  for (const SavedTenure& tenure : tenures) registry_.endpoints().restore_tenure(now, tenure);
+}
+
+void Core::end_tenures(Instant now, const std::function<bool(std::uint64_t token)>& is_revoked, Outbox& out) {
+  begin_input(now, out);
+  registry_.endpoints().end_tenures(now, is_revoked);
   pump(now, out);
 }
 

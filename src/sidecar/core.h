@@ -89,6 +89,10 @@ class Core final {
   /// A server of the last pool's file. Wanted in rotation once its place has answered, until its node speaks; one that
   /// gossip has not found when strays are looked at counts as failed.
   void remember(Instant now, const LastServer& server, Outbox& out);
+  /// Takes the ports that services with tokens had according to that file. Call this before `remember`.
+  void restore_tenures(Instant now, std::span<const SavedTenure> tenures);
+  /// Frees the ports of revoked tokens. Call this after their tasks have left.
+  void end_tenures(Instant now, const std::function<bool(std::uint64_t token)>& is_revoked, Outbox& out);
   /// For that file: calls `visit(const LastServer&)` for each server that is wanted in rotation, and for those of
   /// failed members: whoever is cut off now and restarted serves from what still answers.
   template <typename Visit>

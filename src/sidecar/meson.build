@@ -24,7 +24,7 @@ sidecar_sources = files(
   'table/reporter.cc', 'table/server.cc', 'table/server_retry.cc', 'table/server_status.cc',
   'table/server_table.cc', 'table/server_task.cc', 'table/slots.cc', 'table/slow_start.cc', 'table/backend_configs.cc',
   'tasks/admission.cc', 'tasks/connects.cc', 'tasks/endpoints.cc', 'tasks/freshness.cc', 'tasks/key_facts.cc',
-  'tasks/last_pool.cc', 'tasks/registry.cc', 'tasks/task_record.cc',
+  'tasks/endpoints_tenures.cc', 'tasks/last_pool.cc', 'tasks/registry.cc', 'tasks/task_record.cc', 'tasks/tenures.cc',
   'policy/pause.cc', 'rotation/planned_pauses.cc', 'rotation/stand_ins.cc', 'runtime/pause_holds.cc',
   'policy/warm_up_level.cc', 'rotation/warm_ups.cc',
 )

@@ -25,7 +25,8 @@ Cause deciding_cause(const Shared& shared, std::span<const HaproxyInstance> prox
   return is_closed || is_overdue ? Cause::kUnconfirmed : Cause::kNone;
 }
 
-void explain_cause(Cause cause, const TaskRecord& record, const ClaimState& claim, Standing& standing) {
+void explain_cause(Cause cause, const TaskRecord& record, const ClaimState& claim, bool is_attached,
+                   Standing& standing) {
   if (cause == Cause::kKeyGone || cause == Cause::kKeyDeleted)
     return because(standing, Reason::kRetry, "its key is gone from etcd");
   if (cause == Cause::kLeft && record.token != 0)
@@ -35,8 +36,18 @@ void explain_cause(Cause cause, const TaskRecord& record, const ClaimState& clai
   if (cause == Cause::kRejoined)
     return because(standing, Reason::kRetry, "this member had failed or left; announce again to return");
   if (cause == Cause::kSilent || cause == Cause::kUnconfirmed) return because(standing, Reason::kRetry, why_out(cause));
-  if (cause == Cause::kTaken && record.servable) {
+  if (cause == Cause::kTaken && (record.servable || record.token != 0)) {
     if (claim.is_displaced()) return because(standing, Reason::kFix, "a newer member has its gossip address");
+    // An attached task becomes a waiter as soon as the holder responds, which may be after this answer.
+    const bool will_wait = claim.reservation() == Reservation::kInUse && is_attached;
+    if (claim.reservation() == Reservation::kUntilRestart || will_wait) {
+      return because(standing, Reason::kFix, record.endpoint(), " belongs to another service; attach this task to ",
+                     "another port, or restart it after that service has given the port up");
+    }
+    if (claim.reservation() == Reservation::kBriefly) {
+      return because(standing, Reason::kRetry, "another service has just had ", record.endpoint(),
+                     ", and may be restarting; an attached server gets the port 30 s after that service has left it");
+    }
     // With tokens, the older task may be the one that keeps the address.
     because(standing, Reason::kFix, record.token != 0 ? "another" : "a newer", " task has announced the same address, ",
             record.endpoint());
@@ -72,7 +83,9 @@ void explain_status(const Shared& shared, std::span<const HaproxyInstance> proxi
     return;
   }
   if (!record.departs()) {
-    explain_cause(deciding_cause(shared, proxies, record), record, shared.registry.claim_of(record), standing);
+    const bool is_attached = shared.registry.node_of(record).peer.worker == announce::WorkerKind::kAttached;
+    explain_cause(deciding_cause(shared, proxies, record), record, shared.registry.claim_of(record), is_attached,
+                  standing);
     if (!standing.reason_text.empty()) return;
     if (record.reachability.was_unreachable() && shared.options.policy.verify) return explain_reach(record, standing);
   }

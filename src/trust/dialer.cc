@@ -17,6 +17,8 @@ constexpr Duration kProxyHintLife = 40s;  // The Guard repeats a hint every 10 s
 constexpr Duration kOtherHintLife = 1500ms;
 constexpr Duration kRestartPause = 250ms;
 constexpr Duration kDeferredWait = 100ms;
+// Thousands of tasks may be waiting for room at once.
+constexpr Duration kRefusedWait = 2s;
 
 constexpr const char* kSilentProxy =
     "it does not respond to tokens; check that its gossip port is open, and that it is a current shoal with "
@@ -78,6 +80,15 @@ void Dialer::on_deferred(Instant now, const Endpoint& address) {
   target->misses = 0;
   target->next_try = now + kDeferredWait;
   target->until = std::max(target->until, now + kOtherHintLife);
+}
+
+bool Dialer::on_refused(Instant now, const Endpoint& address, const std::string& reason) {
+  Target* const target = find_target(address);
+  if (target == nullptr) return false;
+  target->misses = 0;
+  target->next_try = now + kRefusedWait;
+  target->until = std::max(target->until, now + kProxyHintLife);
+  return on_trouble(address, reason);
 }
 
 bool Dialer::on_trouble(const Endpoint& address, const std::string& trouble) {

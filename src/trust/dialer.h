@@ -46,6 +46,8 @@ class Dialer {
   void withdraw(const Endpoint& address);
   void on_welcome(const Endpoint& address);
   /// The proxy has asked us to try again in a moment.
+  /// The proxy has no room for this node now. Returns true if the reason is new.
+  [[nodiscard]] bool on_refused(Instant now, const Endpoint& address, const std::string& reason);
   void on_deferred(Instant now, const Endpoint& address);
   /// Returns true if the trouble is new.
   [[nodiscard]] bool on_trouble(const Endpoint& address, const std::string& trouble);

@@ -346,6 +346,15 @@ bool Guard::is_catching_up(Instant now) const {
          std::any_of(roster_.proxies().begin(), roster_.proxies().end(), owes_ledger);
 }
 
+std::string Guard::refuse_beyond_quota(Instant now, const Identity& task) {
+  if (roster_.find_quota(task)) return {};
+  std::string reason = "the token " + id_text(task.grant.id) + " has reached its limit of " +
+                       std::to_string(Quota(options_.peers_max).limit()) +
+                       " tasks or servers, which is half of gossip.members_max; raise that setting on the proxies";
+  filter_.note({.node = task.name, .address = task.address, .reason = reason, .at = now, .token = task.grant.id});
+  return reason;
+}
+
 void Guard::on_hello(Instant now, const serf::QueryEvent& query) {
   serf::QueryRef ref = query.ref;
   ref.relay_factor = 0;  // The welcome must reach nobody but the stated address.
@@ -363,7 +372,8 @@ void Guard::on_hello(Instant now, const serf::QueryEvent& query) {
   // A task whose server is already here need not wait, because its server would leave rotation meanwhile.
   const bool is_known = is_proxy(grant) || roster_.has_server(identity);
   const bool must_wait = (!is_known && is_catching_up(now)) || (!is_guest && roster_.contest(identity));
-  if (!must_wait && identity.run != self_.run) {
+  if (!must_wait && !is_guest) welcome.refusal = refuse_beyond_quota(now, identity);
+  if (!must_wait && welcome.refusal.empty() && identity.run != self_.run) {
     Session session(draw_random(), caller->credential.secret, caller->hello.nonce, false, identity);
     session.is_guest = is_guest;
     session.has_ticket = !is_guest && verifier_->is_ticket_for(identity, caller->hello.ticket);
@@ -386,6 +396,11 @@ void Guard::on_welcome(Instant now, const OpenQuery& hello, Bytes payload) {
   if (dialer_.find(hello.to) == nullptr) return;
   const std::optional<Endpoint> address = Endpoint::parse(welcome->address);
   if (!address || welcome->name.empty() || welcome->run == self_.run) return dialer_.on_welcome(hello.to);
+  if (welcome->session == 0 && !welcome->refusal.empty()) {
+    const std::string trouble = plain_text(welcome->refusal);
+    if (dialer_.on_refused(now, hello.to, trouble)) host_.on_trouble(hello.to, trouble);
+    return;
+  }
   if (welcome->session == 0) return dialer_.on_deferred(now, hello.to);
   dialer_.on_welcome(hello.to);
   dialer_.on_welcome(*address);
@@ -445,7 +460,8 @@ void Guard::on_profile_query(Instant now, Session& session, const serf::QueryEve
   Peer* peer = roster_.find(session.peer);
   if (peer == nullptr) {
     // The caller has proved its address only for the time of the welcome, and another task may have come there since.
-    if (roster_.contest(session.other())) return sessions_.erase(session.id());
+    // Other tasks may also have used up the token's quota since the welcome.
+    if (roster_.contest(session.other()) || !roster_.find_quota(session.other())) return sessions_.erase(session.id());
     peer = roster_.add(session);
     if (peer == nullptr) return;
     peer->answered_at = session.used_at;

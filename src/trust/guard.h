@@ -146,6 +146,8 @@ class Guard {
   void send_knock(const Knock& knock);
   void close(serf::QueryToken query);
 
+  /// Returns the refusal of a task whose token has no room for it, after recording that refusal, or an empty string.
+  [[nodiscard]] std::string refuse_beyond_quota(Instant now, const Identity& task);
   void on_hello(Instant now, const serf::QueryEvent& query);
   void on_welcome(Instant now, const OpenQuery& hello, Bytes payload);
   [[nodiscard]] bool on_plain_query(Instant now, serf::QueryEvent& query);

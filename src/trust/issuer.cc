@@ -11,6 +11,11 @@ namespace shoal::trust {
 namespace {
 
 constexpr std::int64_t kLifetimeSecondsMax = std::int64_t{3650} * 24 * 3600;
+// A token can claim only variants of the routes that it names: the prefix, and the exact path with or without a final
+// slash, each with headers. This limit therefore keeps a token to half of a proxy's routes and backends.
+constexpr std::size_t kTokenRoutesMax = 100;
+static_assert(kTokenRoutesMax * 3 * route::kHeaderRoutesMax <= route::kRoutesMax / 2);
+static_assert(kTokenRoutesMax <= route::kBackendsMax / 2);
 
 bool is_one_word(const std::string& text) {
   return !text.empty() && plain_text(text) == text && text.find(' ') == std::string::npos;
@@ -20,6 +25,9 @@ std::string fault_of_request(const admin::TokenRequest& request) {
   if (request.is_operator && !request.routes.empty()) return "an operator's token has no routes; name its backend";
   if (!request.is_operator && request.routes.empty() && request.backends.empty()) {
     return "a task's token needs a route or a backend";
+  }
+  if (std::max(request.routes.size(), request.backends.size()) > kTokenRoutesMax) {
+    return "a token can name at most " + std::to_string(kTokenRoutesMax) + " routes, and as many backends";
   }
   const auto is_claimable = [](const std::string& text) { return route::is_route(text) && text != route::kAnyHost; };
   if (!std::all_of(request.routes.begin(), request.routes.end(), is_claimable)) return "a route is not valid";

@@ -10,7 +10,6 @@
 #include "admin/sidecar_report.h"
 #include "admin/tokens.h"
 #include "announce/codec.h"
-#include "announce/haproxy_list.h"
 #include "announce/report_codec.h"
 #include "announce/route_codec.h"
 #include "announce/rule_codec.h"
@@ -18,6 +17,7 @@
 #include "base/words.h"
 #include "route/claims.h"
 #include "route/proposal.h"
+#include "trust/queries.h"
 #include "wire/messages.h"
 
 namespace shoal::trust {
@@ -111,8 +111,12 @@ void MessageFilter::note(Refusal refusal) {
   const std::string key = (is_command ? std::string(to_text(refusal.address.addr).view()) : refusal.node) + "\n" +
                           (is_command ? "" : refusal.reason);
   const auto known = refusals_.find(key);
-  if (known != refusals_.end()) return void(known->second = std::move(refusal));
-  if (refusals_.size() >= options_.peers_max) return;
+  if (known != refusals_.end()) {
+    refusal.token = known->second.token;
+    return void(known->second = std::move(refusal));
+  }
+  if (refusals_.size() >= options_.peers_max || quota_.is_used_up(refusal.token)) return;
+  quota_.add(refusal.token);
   host_.on_refusal(refusals_.emplace(key, std::move(refusal)).first->second);
 }
 
@@ -136,19 +140,33 @@ bool MessageFilter::on_response(Instant now, const Sender& sender, std::string_v
 }
 
 Verdict MessageFilter::filter_for_proxy(Instant now, const Sender& sender, std::string_view query, Payload& payload) {
-  if (query == announce::kAnnounceQuery) return filter_announcement(now, sender, payload);
-  if (query == announce::kDepartQuery) return filter_departure(sender, payload.view());
-  if (query == announce::kLifelineQuery || query == announce::kReadmitQuery) return {is_good_task(sender)};
-  if (query == announce::kSharesQuery) return filter_shares(now, sender, payload);
-  if (query == announce::kRulesQuery) return {sender.grant != nullptr && filter_rules(payload)};
-  if (query == announce::kCallQuery) return {sender.grant != nullptr};
-  // The receiver believes only a list that a proxy has sealed.
-  if (query == announce::kHaproxiesQuery) return {sender.grant != nullptr};
-  if (query == announce::kRoutesQuery && sender.grant == nullptr) {
-    note({Refusal::Of::kProxy, std::string(sender.name), sender.address,
-          "it acts as a proxy without this cluster's secret; give it the same trust.secret, or stop it", now});
+  const std::optional<Query> known = query_named(query);
+  if (!known) return {};
+  switch (*known) {
+    case Query::kAnnounce: return filter_announcement(now, sender, payload);
+    case Query::kDepart: return filter_departure(sender, payload.view());
+    case Query::kLifeline:
+    case Query::kReadmit: return {is_good_task(sender)};
+    case Query::kShares: return filter_shares(now, sender, payload);
+    case Query::kRules: return {sender.grant != nullptr && filter_rules(payload)};
+    // The receiver of a call checks the token's rights, and that of a list of HAProxies checks the list's seal.
+    case Query::kCall:
+    case Query::kHaproxies: return {sender.grant != nullptr};
+    case Query::kServers: return {true};
+    case Query::kRoutes:
+      if (sender.grant != nullptr) return {};
+      note({Refusal::Of::kProxy, std::string(sender.name), sender.address,
+            "it acts as a proxy without this cluster's secret; give it the same trust.secret, or stop it", now});
+      return {};
+    // Only proxies send the first two, and the Guard handles the others itself.
+    case Query::kSolicit:
+    case Query::kSteer:
+    case Query::kHello:
+    case Query::kKnock:
+    case Query::kProfile:
+    case Query::kLedger: return {};
   }
-  return {query == announce::kServersQuery};
+  SHOAL_UNREACHABLE();
 }
 
 Verdict MessageFilter::filter_announcement(Instant now, const Sender& sender, Payload& payload) {
@@ -170,6 +188,7 @@ Verdict MessageFilter::filter_announcement(Instant now, const Sender& sender, Pa
     answer.reason = announce::Reason::kFix;
     answer.reason_text.assign_cut(objection);
     Refusal refusal{Refusal::Of::kTask, std::string(sender.name), sender.address, std::move(objection), now};
+    if (sender.grant != nullptr) refusal.token = sender.grant->id;
     if (sender.grant != nullptr && !sender.is_guest && said->port != 0 && allows_backend(*sender.grant, backend)) {
       refusal.backend = backend;
       refusal.service = {sender.address.addr, said->port};

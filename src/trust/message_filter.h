@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/quota.h"
 #include "route/route.h"
 #include "serf/outbox.h"
 #include "share/rule_page.h"
@@ -47,7 +48,7 @@ class MessageFilter {
 
   /// `verifier` is null unless this node is a proxy. All arguments must outlive this object.
   MessageFilter(const Options& options, Host& host, const HelloVerifier* verifier)
-      : options_(options), host_(host), verifier_(verifier) {}
+      : options_(options), host_(host), verifier_(verifier), quota_(options.peers_max) {}
 
   /// Both methods may remove parts of the payload.
   [[nodiscard]] Verdict on_query(Instant now, const Sender& sender, std::string_view query, Payload& payload);
@@ -55,14 +56,18 @@ class MessageFilter {
 
   template <typename Condition>
   void forget_if(Condition&& is_over) {
-    std::erase_if(refusals_, [&is_over](const auto& row) { return is_over(row.second); });
+    std::erase_if(refusals_, [&](const auto& row) {
+      if (!is_over(row.second)) return false;
+      quota_.remove(row.second.token);
+      return true;
+    });
   }
+  /// Records a refusal, and reports it to the host if it is new.
+  void note(Refusal refusal);
   [[nodiscard]] const std::map<std::string, Refusal>& refusals() const { return refusals_; }
   [[nodiscard]] std::uint64_t refusal_count() const { return refusal_count_; }
 
  private:
-  /// Records a refusal, and reports it to the host if it is new.
-  void note(Refusal refusal);
   [[nodiscard]] Verdict filter_for_proxy(Instant now, const Sender& sender, std::string_view query, Payload& payload);
   [[nodiscard]] Verdict filter_announcement(Instant now, const Sender& sender, Payload& payload);
   [[nodiscard]] Verdict filter_departure(const Sender& sender, Bytes payload) const;
@@ -77,6 +82,7 @@ class MessageFilter {
   Host& host_;
   const HelloVerifier* verifier_;
   std::map<std::string, Refusal> refusals_;
+  Quota quota_;
   std::uint64_t refusal_count_ = 0;
 };
 

@@ -44,6 +44,9 @@ struct Refusal {
   // nobody can appear among another service's tasks.
   std::string backend{};
   Endpoint service{};
+  TokenId token = kNoToken;  // The refusal counts against this token's half of the table of refusals.
+
+  static constexpr TokenId kNoToken = ~TokenId{0};
 };
 
 /// No method may call the Guard.
@@ -66,6 +69,8 @@ class Host {
   [[nodiscard]] virtual bool is_allowed(const IpAddress& address) const = 0;
   /// If the proxy has a server for a task of this name, this returns the id of that task's token, or 0 if it has none.
   [[nodiscard]] virtual std::optional<TokenId> token_of_server(std::string_view node) const = 0;
+  /// Returns true if the token has half of the proxy's table of servers, where a task has a row for each backend.
+  [[nodiscard]] virtual bool fills_half_of_servers(TokenId /*token*/) const { return false; }
 
   virtual void on_key_permit(Bytes permit) = 0;
   virtual void on_refusal(const Refusal& refusal) = 0;

@@ -36,7 +36,19 @@ Effect effect_of_question(const std::string& question, const Directory& director
           [&directory, question] { return directory.backends_of_route(question.substr(admin::kAskRemoval.size())); }};
 }
 
-Effect effect_of(const admin::ApiEndpoint& endpoint, std::string_view body, const Directory& directory) {
+Effect effect_of_force_leave(const Grant& grant, const std::string& name, const Directory& directory) {
+  // Without its HAProxy in the list, the deployment of any service could stop the tasks that this HAProxy still uses.
+  if (directory.has_haproxy != nullptr && directory.has_haproxy(name)) return {};
+  if (directory.backends_of_task == nullptr) return {admin::Right::kMember};
+  // The removal floor keeps the server of a task that has failed, but not of one that has been made to leave.
+  std::vector<std::string> backends = directory.backends_of_task(name);
+  const auto is_own = [&grant](const std::string& backend) { return allows_backend(grant, backend); };
+  if (std::all_of(backends.begin(), backends.end(), is_own)) return {admin::Right::kMember};
+  return {admin::Right::kOperator, [backends = std::move(backends)] { return backends; }};
+}
+
+Effect effect_of(const Grant& grant, const admin::ApiEndpoint& endpoint, std::string_view body,
+                 const Directory& directory) {
   if (const std::optional<std::string> task = task_named_in(endpoint, body)) {
     return {admin::Right::kOperator, [&directory, name = *task] { return directory.backends_of_task(name); }};
   }
@@ -48,10 +60,8 @@ Effect effect_of(const admin::ApiEndpoint& endpoint, std::string_view body, cons
     const auto request = request_in<admin::MaintenanceRequest>(body);
     return change_if(!request.wish.empty(), request.backend);
   }
-  // Without its HAProxy in the list, the deployment of any service could stop the tasks that this HAProxy still uses.
-  if (endpoint.path == "/v1/force-leave" && directory.has_haproxy != nullptr &&
-      directory.has_haproxy(request_in<admin::ForceLeaveRequest>(body).name)) {
-    return {};
+  if (endpoint.path == "/v1/force-leave") {
+    return effect_of_force_leave(grant, request_in<admin::ForceLeaveRequest>(body).name, directory);
   }
   if (endpoint.path == "/v1/reports") {
     return effect_of_question(request_in<admin::ReportsRequest>(body).question, directory);
@@ -69,7 +79,7 @@ std::optional<std::string> task_named_in(const admin::ApiEndpoint& endpoint, std
 
 bool is_change(const admin::ApiEndpoint& endpoint, std::string_view body) {
   const Directory unused;
-  const Effect effect = effect_of(endpoint, body, unused);
+  const Effect effect = effect_of(proxy_grant(), endpoint, body, unused);
   return effect.backends != nullptr ||
          (effect.needs == admin::Right::kSecret && endpoint.method == admin::Method::kPost);
 }
@@ -77,7 +87,7 @@ bool is_change(const admin::ApiEndpoint& endpoint, std::string_view body) {
 std::string refusal_of_request(const Grant& grant, const admin::ApiEndpoint& endpoint, std::string_view body,
                                const Directory& directory) {
   if (endpoint.right == admin::Right::kOwnHost) return "this request works only on the control socket";
-  const Effect effect = effect_of(endpoint, body, directory);
+  const Effect effect = effect_of(grant, endpoint, body, directory);
   if (is_proxy(grant) || effect.needs == admin::Right::kMember) return {};
   if (effect.needs == admin::Right::kSecret) {
     return "no token allows this command; run it on a proxy's host, or with SHOAL_TRUST_SECRET and --join";

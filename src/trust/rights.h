@@ -24,8 +24,8 @@ struct Directory {
   std::function<bool(std::string_view name)> has_haproxy{};
 };
 
-/// Returns why the request is not allowed, or an empty string. The directory's backends are used only if the token is
-/// that of an operator for certain backends.
+/// Returns why the request is not allowed, or an empty string. The directory's backends are used only for
+/// `force-leave`, and if the token is that of an operator for certain backends.
 [[nodiscard]] std::string refusal_of_request(const Grant& grant, const admin::ApiEndpoint& endpoint,
                                              std::string_view body, const Directory& directory);
 /// Returns true if the request may change something in the cluster.

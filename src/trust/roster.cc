@@ -28,7 +28,8 @@ Roster::Roster(const Options& options, const Host& host, const Ledger& ledger, S
       host_(host),
       ledger_(ledger),
       sessions_(sessions),
-      table_(options.peers_max + 1, ByteReader(wire::hmac(options.entropy, {as_bytes("names")})).u64()) {}
+      table_(options.peers_max + 1, ByteReader(wire::hmac(options.entropy, {as_bytes("names")})).u64()),
+      quota_(options.peers_max) {}
 
 void Roster::set_self(Instant now, std::string_view name, const Endpoint& address, Bytes tags) {
   own_address_ = address;
@@ -141,6 +142,29 @@ bool Roster::make_room() {
   return true;
 }
 
+bool Roster::find_quota(const Identity& newcomer) {
+  const TokenId token = newcomer.grant.id;
+  const auto is_used_up = [&] { return quota_.is_used_up(token) || host_.fills_half_of_servers(token); };
+  if (options_.reports_only || !is_used_up()) return true;
+  // A known task needs no new row, and neither does one that takes the name of its token's dead task.
+  const Peer* const known = at(newcomer.address);
+  if (known != nullptr && known->identity.run == newcomer.run && known->identity.grant.id == token) return true;
+  const Peer* const namesake = named(newcomer.name);
+  if (namesake != nullptr && namesake->identity.grant.id == token && (!namesake->is_alive() || namesake == known)) {
+    if (host_.token_of_server(newcomer.name).value_or(token) == token) return true;
+  }
+  // A server from the state file is one that the token already holds.
+  for (const std::string& name : names_of(newcomer)) {
+    if (named(name) == nullptr && host_.token_of_server(name) == token) return true;
+  }
+  const auto oldest = left_.lower_bound({token, 0});
+  if (oldest == left_.end() || oldest->first != token) return false;
+  Peer& gone = *find(oldest->second);
+  table_.erase(gone.name);
+  erase(gone);
+  return !is_used_up();
+}
+
 Peer* Roster::add(Session& session) {
   const Identity& identity = session.other();
   Peer* peer = at(identity.address);
@@ -161,6 +185,7 @@ Peer* Roster::add(Session& session) {
     peer = &peers_.emplace(last_id_, Peer{last_id_, identity, name}).first->second;
     by_name_[name] = by_address_[identity.address] = peer->id;
     if (peer->is_proxy()) proxies_.insert(peer->id);
+    quota_.add(identity.grant.id);
   }
   sessions_.erase(peer->sessions[1]);
   peer->sessions = {session.id(), peer->sessions[0]};
@@ -182,6 +207,8 @@ void Roster::erase(Peer& peer) {
   if (at(peer.identity.address) == &peer) by_address_.erase(peer.identity.address);
   schedule_.erase({peer.due_at, id});
   proxies_.erase(id);
+  quota_.remove(peer.identity.grant.id);
+  left_.erase({peer.identity.grant.id, id});
   peers_.erase(id);
 }
 
@@ -299,7 +326,11 @@ void Roster::reschedule(Peer& peer) {
 void Roster::review(Instant now, Peer& peer) {
   if (peer.heard_version == 0) return peer.misses >= kMissesIfAlive ? forget(now, peer) : reschedule(peer);
   const Status status = status_of(now, peer);
-  if (std::exchange(peer.status, status) != status) peer.status_since = now;
+  if (std::exchange(peer.status, status) != status) {
+    peer.status_since = now;
+    const std::pair key(peer.identity.grant.id, peer.id);
+    status == Status::kLeft ? void(left_.insert(key)) : void(left_.erase(key));
+  }
   const serf::Member* const member = rumour_of(peer);
   const bool is_reaped = is_gone(status) && now - peer.status_since >= options_.reap_after;
   const bool yields_to_gossip = options_.reports_only && peer.misses >= kMissesIfRumoured;

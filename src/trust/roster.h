@@ -20,6 +20,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/quota.h"
 #include "trust/ledger.h"
 #include "trust/member_table.h"
 #include "trust/options.h"
@@ -82,6 +83,9 @@ class Roster {
   [[nodiscard]] bool contest(const Identity& newcomer);
   /// Returns true if this proxy already has a server for the newcomer, such as from its state file.
   [[nodiscard]] bool has_server(const Identity& newcomer) const;
+  /// Returns false if the newcomer would take its token beyond half of the peers or servers. To make room, this forgets
+  /// a task of that token that has left.
+  [[nodiscard]] bool find_quota(const Identity& newcomer);
   /// Adds the other side of a session, or gives a known peer the new session. Returns null if there is no room.
   Peer* add(Session& session);
   /// Call these after each request or response of the peer, and after changing its fields. They may forget the peer.
@@ -141,6 +145,8 @@ class Roster {
   std::map<std::string, PeerId, std::less<>> by_name_;
   std::map<Endpoint, PeerId, PlaceOrder> by_address_;
   std::set<std::pair<Instant, PeerId>> schedule_;
+  Quota quota_;
+  std::set<std::pair<TokenId, PeerId>> left_;  // These peers have left in good order.
   PeerId last_id_ = 0;
 };
 

@@ -1,5 +1,6 @@
 #include "trust/sessions.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace shoal::trust {
@@ -75,12 +76,19 @@ std::optional<Bytes> Session::open_response(std::uint64_t counter, Bytes sealed)
 }
 
 Session* Sessions::add(Instant now, Session session) {
-  if (loose_.size() == kLooseSessionsMax) end_oldest_loose();
+  // Anybody can replay a token's hello, so a new session must be able to replace an old one of the same token.
+  const TokenId token = session.other().grant.id;
+  if (loose_[token].size() == kLooseSessionsMax / 2) end_oldest_loose(token);
+  if (loose_count_ == kLooseSessionsMax) {
+    const auto has_fewer = [](const auto& a, const auto& b) { return a.second.size() < b.second.size(); };
+    end_oldest_loose(std::max_element(loose_.begin(), loose_.end(), has_fewer)->first);
+  }
   const SessionId id = session.id();
   session.used_at = now;
   const auto [added, is_new] = sessions_.emplace(id, std::move(session));
   if (!is_new) return nullptr;
-  loose_.push_back(id);
+  loose_[token].push_back(id);
+  ++loose_count_;
   return &added->second;
 }
 
@@ -89,20 +97,25 @@ Session* Sessions::find(SessionId id) {
   return known == sessions_.end() ? nullptr : &known->second;
 }
 
-void Sessions::end_oldest_loose() {
-  const Session* const oldest = find(loose_.front());
-  if (oldest != nullptr && oldest->peer == 0) erase(loose_.front());
-  loose_.pop_front();
+void Sessions::end_oldest_loose(TokenId token) {
+  std::deque<SessionId>& loose = loose_[token];
+  const Session* const oldest = find(loose.front());
+  if (oldest != nullptr && oldest->peer == 0) erase(loose.front());
+  loose.pop_front();
+  --loose_count_;
 }
 
 void Sessions::end_idle(Instant now) {
-  std::erase_if(loose_, [&](SessionId id) {
-    const Session* const session = find(id);
-    if (session == nullptr || session->peer != 0) return true;
-    const bool is_idle = now - session->used_at >= (session->is_guest ? kGuestIdleMax : kHandshakeTimeMax);
-    if (is_idle) erase(id);
-    return is_idle;
-  });
+  for (auto& [token, loose] : loose_) {
+    loose_count_ -= std::erase_if(loose, [&](SessionId id) {
+      const Session* const session = find(id);
+      if (session == nullptr || session->peer != 0) return true;
+      const bool is_idle = now - session->used_at >= (session->is_guest ? kGuestIdleMax : kHandshakeTimeMax);
+      if (is_idle) erase(id);
+      return is_idle;
+    });
+  }
+  std::erase_if(loose_, [](const auto& row) { return row.second.empty(); });
 }
 
 }  // namespace shoal::trust

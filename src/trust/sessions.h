@@ -96,10 +96,12 @@ class Sessions {
   void end_idle(Instant now);
 
  private:
-  void end_oldest_loose();
+  void end_oldest_loose(TokenId token);
 
   std::map<SessionId, Session> sessions_;
-  std::deque<SessionId> loose_;  // These sessions had no peer when they were last checked. The oldest comes first.
+  // These sessions of each token had no peer when they were last checked. The oldest comes first.
+  std::map<TokenId, std::deque<SessionId>> loose_;
+  std::size_t loose_count_ = 0;
 };
 
 /// Returns the eight bytes of a number, for use in a MAC.

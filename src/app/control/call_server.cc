@@ -45,20 +45,39 @@ void CallServer::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
     known->until = until;
     return;
   }
-  if (calls_.size() == kCallsMax) calls_.pop_front();
-  const Call call{++last_number_, query.ref.session, request->call, {}, ref, until};
+  const Result<trust::Grant> grant =
+      gossip_.trust()->drive([&query](trust::Guard& guard, Instant) { return guard.grant_of(query.ref); });
+  const trust::TokenId token = grant.ok() ? grant.value().id : trust::Refusal::kNoToken;
+  const Call call{++last_number_, query.ref.session, request->call, {}, ref, until, token};
   calls_.push_back(call);
-  begin(call, *request, query);
+  trim(token);
+  begin(call, *request, query, grant);
 }
 
-void CallServer::begin(const Call& call, const announce::CallRequest& request, const serf::QueryEvent& query) {
+void CallServer::trim(trust::TokenId token) {
+  const auto drop_oldest = [this](const auto& counts, std::size_t parts) {
+    std::size_t calls = 0;
+    std::size_t bytes = 0;
+    for (const Call& call : calls_) {
+      calls += counts(call) ? 1 : 0;
+      bytes += counts(call) ? call.response.size() : 0;
+    }
+    for (; calls > 1 && (calls > kCallsMax / parts || bytes > kCallsBytesMax / parts); --calls) {
+      const auto oldest = std::find_if(calls_.begin(), calls_.end(), counts);
+      bytes -= oldest->response.size();
+      calls_.erase(oldest);
+    }
+  };
+  drop_oldest([token](const Call& call) { return call.token == token; }, 2);
+  drop_oldest([](const Call&) { return true; }, 1);
+}
+
+void CallServer::begin(const Call& call, const announce::CallRequest& request, const serf::QueryEvent& query,
+                       const Result<trust::Grant>& grant) {
   const admin::ApiReply reply(*this, call.number);
   const admin::ApiEndpoint* const endpoint = admin::find_endpoint(request.path);
   if (endpoint == nullptr)
     return reply.fail(404, "the proxy is too old for this command; update shoal there", ErrorKind::kTooOld);
-  TrustDriver& trust = *gossip_.trust();
-  const Result<trust::Grant> grant =
-      trust.drive([&query](trust::Guard& guard, Instant) { return guard.grant_of(query.ref); });
   const std::string refusal = grant.ok() ? trust::refusal_of_request(grant.value(), *endpoint, request.body, directory_)
                                          : grant.error().message;
   const std::string token = grant.ok() ? trust::id_text(grant.value().id) : "";
@@ -80,9 +99,7 @@ void CallServer::respond(std::uint64_t request_id, int status, std::string_view 
   if (call == calls_.end() || !call->response.empty()) return;
   call->response = pack_text(std::to_string(status).append(body));
   send_part(*call, std::exchange(call->waiting, 0), 0);
-  std::size_t bytes = 0;
-  for (const Call& kept : calls_) bytes += kept.response.size();
-  for (; bytes > kCallsBytesMax && calls_.size() > 1; calls_.pop_front()) bytes -= calls_.front().response.size();
+  trim(call->token);
 }
 
 void CallServer::send_part(Call& call, std::uint64_t ref, std::uint32_t offset) {

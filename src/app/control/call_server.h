@@ -35,9 +35,14 @@ class CallServer final : private admin::ApiResponder {
     std::string response{};     // This is empty until the handler has responded.
     std::uint64_t waiting = 0;  // This is the ref of a query that waits for the response, or 0.
     Instant until{};
+    trust::TokenId token = 0;
   };
 
-  void begin(const Call& call, const announce::CallRequest& request, const serf::QueryEvent& query);
+  void begin(const Call& call, const announce::CallRequest& request, const serf::QueryEvent& query,
+             const Result<trust::Grant>& grant);
+  /// Drops the token's oldest calls while it has more than half of the table, but keeps its newest one. Then it drops
+  /// the oldest of all calls while the table is overfull.
+  void trim(trust::TokenId token);
   void respond(std::uint64_t request_id, int status, std::string_view body, admin::Content content) override;
   void send_part(Call& call, std::uint64_t ref, std::uint32_t offset);
   void on_deadline();

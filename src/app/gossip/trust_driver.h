@@ -38,6 +38,8 @@ class TrustDriver final : private trust::Host {
   void on_settings_changed();
   void close();
   void set_server_tokens(ServerTokens tokens) { server_tokens_ = std::move(tokens); }
+  /// `quota` counts the servers of each token, and must outlive this object's use.
+  void set_server_quota(const Quota& quota) { server_quota_ = &quota; }
 
   /// `callback` runs after each call of the Guard, and must not call drive().
   void set_on_settled(std::function<void()> callback) { on_settled_ = std::move(callback); }
@@ -82,6 +84,9 @@ class TrustDriver final : private trust::Host {
   [[nodiscard]] std::int64_t unix_seconds() const override;
   [[nodiscard]] bool is_allowed(const IpAddress& address) const override;
   [[nodiscard]] std::optional<trust::TokenId> token_of_server(std::string_view node) const override;
+  [[nodiscard]] bool fills_half_of_servers(trust::TokenId token) const override {
+    return server_quota_ != nullptr && server_quota_->is_used_up(token);
+  }
   void on_key_permit(Bytes permit) override;
   void on_refusal(const trust::Refusal& refusal) override;
   void on_trouble(const Endpoint& proxy, std::string_view trouble) override;
@@ -97,6 +102,7 @@ class TrustDriver final : private trust::Host {
   std::unique_ptr<LedgerFile> file_;
   std::unique_ptr<trust::Guard> guard_;
   ServerTokens server_tokens_;
+  const Quota* server_quota_ = nullptr;
   std::function<void()> after_permit_;
   Instant permit_until_{};
   reactor::Timer timer_;

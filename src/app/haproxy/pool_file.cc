@@ -107,6 +107,7 @@ Result<void> PoolFile::write() const {
   sidecar::LastPool pool;
   pool.written_ms = reactor::wall_clock_ms();
   core_->each_wanted([&pool](const sidecar::LastServer& server) { pool.servers.push_back(server); });
+  pool.tenures = core_->registry().endpoints().tenures().saved(loop_.now());
   if (completer_) completer_(pool);
   return reactor::replace_file(path_, sidecar::to_json(pool), kFileMode);
 }

@@ -118,7 +118,7 @@ void Routing::on_announcement(std::string_view node, Bytes payload) {
   const std::string_view backend = said->pool.empty() ? config_.haproxy.backend : said->pool.view();
   route_service_->on_declared({std::string(node), std::string(backend), said->generation.start_id},
                               routes.value_or(route::Declaration{}),
-                              {said->generation.seq, announce::has_routes_on_trial(payload)});
+                              {said->generation.seq, announce::has_routes_on_trial(payload), gossip_.token_of(node)});
 }
 
 void Routing::poll(bool awaits_etcd) {

@@ -66,6 +66,7 @@ constexpr Duration kGossipFirst = 1s;
 sidecar::TalkOptions talk_options(const config::Config& config, const Endpoint& advertise) {
   sidecar::TalkOptions options;
   options.queries_max = kQueriesMax;
+  if (config.trust.is_on()) options.solicits_max *= 2;  // One token gets less than half of them.
   options.solicit_interval = config.sidecar.solicit_interval;
   options.allow_loopback = advertise.addr.is_loopback();
   options.takes_lifelines = config.gossip.enabled;
@@ -219,6 +220,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     fate_.start(config_.haproxy, gossip_.advertise().addr);
     gossip_.set_mark(announce::encoded_mark(fate_.mark()));
     gossip_.start(own_tags_.all());
+    tell_core([&](auto& core, Instant now, auto&) { core.restore_tenures(now, last.tenures); });
     for (const sidecar::LastServer& server : last.servers) {
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
@@ -243,11 +245,18 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     };
     holders_ = std::make_unique<sidecar::TokenHolders>(core_->registry(), std::move(hooks));
     trust.set_server_tokens([this](std::string_view node) { return holders_->token_of_server(node); });
+    trust.set_server_quota(core_->registry().quota());
     if (!config_.trust.is_enforced()) return;
     const auto cut_off = [this](std::size_t proxy, std::uint32_t row) {
       tell_core([=](sidecar::Core& core, Instant, auto&) { core.instance(proxy).cut_off(row); });
     };
     tokens_ = std::make_unique<TokenFollower>(loop_, config_, log_, trust, *core_, routing_.get(), cut_off);
+  }
+
+  void free_revoked_ports(const trust::Ledger& ledger) {
+    if (std::exchange(revocations_seen_, ledger.revocations()) == ledger.revocations()) return;
+    const auto is_revoked = [&ledger](std::uint64_t token) { return ledger.is_revoked(token); };
+    tell_core([&](auto& core, Instant now, auto& out) { core.end_tenures(now, is_revoked, out); });
   }
 
   void start_routing() {
@@ -524,6 +533,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (holders_ != nullptr && !gossip_.trust()->guard().options().reports_only) {
       holders_->poll(gossip_.trust()->ledger().revocations(), core_->has_read_all_tables());
     }
+    if (holders_ != nullptr) free_revoked_ports(gossip_.trust()->ledger());
     silence_->poll();
     hangs_->poll();
     view_.count_dropped_logs(loop_.now(), log_);
@@ -696,6 +706,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   std::unique_ptr<SilenceMonitor> silence_;          // From `start` on.
   std::unique_ptr<HangProbes> hangs_;                // From `start` on.
   std::unique_ptr<FailureNotifier> failures_;        // From `start` until the end of the stop.
+  std::optional<std::uint64_t> revocations_seen_;
   std::unique_ptr<sidecar::TokenHolders> holders_;   // From `start` on, if tokens are checked.
   std::unique_ptr<TokenFollower> tokens_;            // From `start` until the end of the stop, if they are enforced.
   std::unique_ptr<CloudWatchPublisher> cloudwatch_;  // From `start` on, if there is a namespace.

@@ -16,6 +16,9 @@ constexpr Duration kPushPullRefill = 6s;
 constexpr std::string_view kNotKnown = "the sidecar does not know this node as a member yet";
 constexpr std::string_view kNoRoom =
     "the sidecar has no room for another backend of this task; raise gossip.members_max there, or give the task fewer";
+constexpr std::string_view kNoQuota =
+    "the tasks of this token fill half of the proxy's table of servers, which is the limit for one token; raise "
+    "gossip.members_max on the proxies";
 
 }  // namespace
 
@@ -140,7 +143,10 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
     return refuse(kKind, ref, Reason::kFix, text, out);
   }
   const std::uint32_t index = said->further ? registry_.find_or_add_further(first, said->pool) : first;
-  if (index == Registry::kNone) return refuse(kKind, ref, Reason::kRetry, kNoRoom, out);
+  if (index == Registry::kNone) {
+    const bool lacks_quota = registry_.quota().is_used_up(node.token);
+    return refuse(kKind, ref, lacks_quota ? Reason::kFix : Reason::kRetry, lacks_quota ? kNoQuota : kNoRoom, out);
+  }
   const TaskRecord& record = registry_[index];
   const Question asked{kKind, said->state, said->generation.start_id};
   const Freshness judged = registry_.starts().freshness(now, record, *said);

@@ -81,21 +81,46 @@ void Solicits::stop(std::uint32_t index) {
   }
 }
 
+/// Half of the room is for claims alone: a full round of solicits must not delay a new task.
+std::size_t Solicits::room_for(bool is_first) const { return is_first ? asking_.capacity() : asking_.capacity() / 2; }
+
+/// One token's silent tasks must not fill either room, because another service's server leaves rotation if its proof is
+/// late.
+bool Solicits::has_quota(std::uint64_t token_id, bool is_first) const {
+  if (token_id == 0) return true;
+  const auto is_its = [&](const Asking& asking) { return registry_[asking.fact].token == token_id; };
+  const auto count = static_cast<std::size_t>(std::count_if(asking_.begin(), asking_.end(), is_its));
+  return 4 * count < room_for(false) * (is_first ? 3 : 2);
+}
+
 void Solicits::start_wanted(Instant now, TaskOutbox& out) {
-  for (;;) {
-    // Half of the room is for claims alone: a full round of solicits must not delay a new task.
-    const bool is_first = !wanted_first_.empty();
-    const std::size_t room = is_first ? asking_.capacity() : asking_.capacity() / 2;
-    if (asking_.size() >= room || (!is_first && wanted_.empty())) return;
-    const std::uint32_t index = is_first ? wanted_first_.pop() : wanted_.pop();
-    const TaskRecord& record = registry_[index];
-    (is_first ? queued_[index].in_wanted_first : queued_[index].in_wanted) = false;
-    const bool may_be_asked = objection(record.peer.endpoint.addr, options_.allow_loopback) == Objection::kNone;
-    const bool is_brief = !has_reason(index);
-    if (is_asking(index) || (is_brief && !is_asked_for_proof(index)) || !may_be_asked) continue;
-    const std::uint64_t nonce = rng_.next() | 1;  // 0 means none.
-    ask(now, asking_.push_back({.fact = index, .first_try = now, .nonce = nonce, .is_brief = is_brief}), out);
+  for (auto row = deferred_.begin(); row != deferred_.end();) {
+    const bool is_first = !row->first.first;
+    std::deque<std::uint32_t>& queue = row->second;
+    for (; !queue.empty() && asking_.size() < room_for(is_first) && has_quota(row->first.second, is_first);
+         queue.pop_front()) {
+      start(now, queue.front(), is_first, out);
+    }
+    row = queue.empty() ? deferred_.erase(row) : std::next(row);
   }
+  for (;;) {
+    const bool is_first = !wanted_first_.empty();
+    if (asking_.size() >= room_for(is_first) || (!is_first && wanted_.empty())) return;
+    const std::uint32_t index = is_first ? wanted_first_.pop() : wanted_.pop();
+    const std::uint64_t token_id = registry_[index].token;
+    has_quota(token_id, is_first) ? start(now, index, is_first, out)
+                                  : deferred_[{!is_first, token_id}].push_back(index);
+  }
+}
+
+void Solicits::start(Instant now, std::uint32_t index, bool is_first, TaskOutbox& out) {
+  const TaskRecord& record = registry_[index];
+  (is_first ? queued_[index].in_wanted_first : queued_[index].in_wanted) = false;
+  const bool may_be_asked = objection(record.peer.endpoint.addr, options_.allow_loopback) == Objection::kNone;
+  const bool is_brief = !has_reason(index);
+  if (is_asking(index) || (is_brief && !is_asked_for_proof(index)) || !may_be_asked) return;
+  const std::uint64_t nonce = rng_.next() | 1;  // 0 means none.
+  ask(now, asking_.push_back({.fact = index, .first_try = now, .nonce = nonce, .is_brief = is_brief}), out);
 }
 
 /// The next try of this solicit.
@@ -167,6 +192,8 @@ void Solicits::take(Instant now, std::uint32_t index, const announce::Announceme
   std::uint64_t start_id = said.generation.start_id;
   // With our nonce, from its own address: the start that it names is the one that lives.
   const bool is_shoals = said.nonce != 0;
+  // The kind of the worker decides whether a task with a token gets a port, so it must be known before the claim.
+  if (is_shoals && record.token != 0) record.peer.worker = said.worker;
   if (is_shoals && start_id != 0) registry_.drop_other_claims(index, start_id);
   if (said.port == 0) {
     // It has nothing to announce yet. That says nothing about an announcement that came meanwhile.

@@ -16,7 +16,10 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <string_view>
+#include <utility>
 
 #include "announce/messages.h"
 #include "base/bytes.h"
@@ -74,6 +77,10 @@ class Solicits final {
   [[nodiscard]] bool is_asked_for_proof(std::uint32_t index) const;
   [[nodiscard]] bool lacks_proof(Instant now, std::uint32_t index) const;
   [[nodiscard]] bool has_reason(std::uint32_t index) const;
+  [[nodiscard]] std::size_t room_for(bool is_first) const;
+  /// Returns true if the tasks with this token (see docs/reference/tokens.md) may have another solicit in flight.
+  [[nodiscard]] bool has_quota(std::uint64_t token_id, bool is_first) const;
+  void start(Instant now, std::uint32_t index, bool is_first, TaskOutbox& out);
   void ask(Instant now, Asking& asking, TaskOutbox& out);
   void ask_on(Instant now, TaskOutbox& out);
   void take(Instant now, std::uint32_t index, const announce::Announcement& said);
@@ -87,6 +94,9 @@ class Solicits final {
   ZeroedArray<Queued> queued_;        // Records, for each task index, which queues the task is in.
   Instant next_round_;                // The next periodic round of solicits starts at this time.
   std::uint64_t next_token_ = 1;
+  // These tasks have had their turn while their token had no quota. The key is false for the priority queue, and then
+  // has the id of the token.
+  std::map<std::pair<bool, std::uint64_t>, std::deque<std::uint32_t>> deferred_;
 };
 
 }  // namespace shoal::sidecar

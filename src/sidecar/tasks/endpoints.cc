@@ -68,7 +68,12 @@ OwnershipVerdict ClaimState::verdict_without_claim(Instant now, const LocalEvide
 }
 
 Endpoints::Endpoints(std::size_t capacity)
-    : states_(capacity), by_service_(capacity), by_gossip_(capacity), changed_(capacity), asked_nodes_(capacity) {}
+    : states_(capacity),
+      by_service_(capacity),
+      by_gossip_(capacity),
+      changed_(capacity),
+      asked_nodes_(capacity),
+      tenures_(2 * capacity) {}
 
 // ---- claims
 
@@ -134,13 +139,14 @@ bool Endpoints::speaks_for(const ClaimState& member, const ClaimState& key) {
 /// Returns true if `holder` has a token and a server, and `later` is a later claim of another service.
 bool Endpoints::keeps_against(const ClaimState& holder, const ClaimState& later) {
   const Claim& held = holder.claim_;
-  const bool is_in_use = holder.stage() >= ClaimStage::kDeparting || holder.stage() == ClaimStage::kRemembered;
-  return held.token != 0 && held.has_server && is_in_use && held.order < later.claim_.order &&
+  // This includes a new service whose backend does not exist yet, because it gets one only once its port is its own.
+  const bool is_in_use = holder.stage() >= ClaimStage::kRemembered;
+  return held.token != 0 && held.has_server && is_in_use && holder.seniority_ < later.seniority_ &&
          held.token != later.claim_.token && held.backend != later.claim_.backend;
 }
 
 bool Endpoints::outranks(const ClaimState& rival, const ClaimState& other) {
-  if (rival.stage() < ClaimStage::kRemembered || rival.is_duplicate_) return false;
+  if (rival.stage() < ClaimStage::kRemembered || rival.is_duplicate_ || rival.is_reserved()) return false;
   if (rival.claim_.order == other.claim_.order) return false;
   if (other.stage() < ClaimStage::kRemembered) return true;
   const bool is_later = rival.claim_.order > other.claim_.order;
@@ -180,18 +186,23 @@ void Endpoints::rank_key(Instant now, ClaimState& key) {
 void Endpoints::rank_claims(Instant now, std::uint64_t service) {
   // A task in a crash loop leaves many dead claims. These flags avoid comparing all of them with each other.
   bool has_keys = false, has_rivals = false;
+  bool has_tokens = tenures_.at(service) != nullptr;
   by_service_.each(service, [&](std::uint32_t i) {
     ClaimState& state = states_[i];
     has_keys = has_keys || (state.claim_.is_key && state.is_live());
     has_rivals = has_rivals || state.stage() >= ClaimStage::kRemembered;
+    has_tokens = has_tokens || state.claim_.token != 0;
     state.is_duplicate_ = false;
+    state.reservation_ = Reservation::kNone;
     if (state.claim_.is_key) rank_key(now, state);
   });
+  if (has_tokens) apply_tenures(now, service);
   by_service_.each(service, [&](std::uint32_t i) {
     ClaimState& state = states_[i];
     const auto outranks_it = [&](const ClaimState& rival) { return outranks(rival, state); };
-    const bool is_taken = state.claim_.has_server && (state.is_displaced_ || state.is_duplicate_ ||
-                                                      (has_rivals && find_at(service, outranks_it) != kNone));
+    const bool is_taken =
+        state.claim_.has_server && (state.is_displaced_ || state.is_duplicate_ || state.is_reserved() ||
+                                    (has_rivals && find_at(service, outranks_it) != kNone));
     const bool was_queued =
         std::exchange(state.is_queued_, is_taken && state.claim_.is_key && state.is_live() && !state.is_duplicate_);
     if (std::exchange(state.is_taken_, is_taken) != is_taken) {
@@ -208,6 +219,7 @@ void Endpoints::rank_claims(Instant now, std::uint64_t service) {
     }
     if (!state.claim_.is_key && (has_keys || state.has_key_)) consult_key(now, i);
   });
+  if (has_tokens) grant_tenures(now, service);
 }
 
 /// Uses a member's etcd key as evidence for the member. If gossip has lost the member but its key exists, the member
@@ -247,7 +259,9 @@ void Endpoints::on_arrival(Instant now, std::uint32_t index) {
     if (states_[i].is_taken_ || (key.is_key && find_at(newcomer.service, is_its_task) != kNone)) return;
     // A stream of claims must not raise doubts faster than their holder can resolve them.
     const bool is_just_asked = states_[i].has_doubt() || states_[i].was_proven_since(now - kConfirmWithin);
-    if (is_just_asked && keeps_against(states_[i], states_[index])) return;
+    const bool is_kept = keeps_against(states_[i], states_[index]) || states_[index].is_reserved();
+    // The holder's next response shows whether an attached newcomer is a waiter.
+    if (is_just_asked && is_kept) return newcomer.worker == announce::WorkerKind::kChild ? void() : ask(now, i);
     doubt(now, i, Doubt::kEverywhere);
   });
 }
@@ -343,7 +357,10 @@ void Endpoints::prove(Instant now, std::uint32_t index, Instant asked_at) {
   state.asked_since_ = kNever;
   state.withheld_until_ = {};
   state.is_only_found_ = !has_watched_;
-  if (state.is_duplicate_ || state.is_queued_) rank_claims(now, state.claim_.service);
+  const auto is_reserved = [](const ClaimState& other) { return other.is_reserved(); };
+  const bool may_have_waiter =
+      state.claim_.token != 0 && !state.is_taken_ && find_at(state.claim_.service, is_reserved) != kNone;
+  if (state.is_duplicate_ || state.is_queued_ || may_have_waiter) rank_claims(now, state.claim_.service);
 }
 
 void Endpoints::on_renewal(Instant now, std::uint32_t index) {
@@ -428,6 +445,7 @@ void Endpoints::set_can_ask_leases(Instant now, bool can_ask) {
 }
 
 void Endpoints::on_deadline(Instant now) {
+  while (const std::optional<std::uint64_t> service = tenures_.due(now)) rank_claims(now, *service);
   if (now < excuse_keys_at_) return;
   excuse_keys_at_ = kNever;
   for (std::uint32_t i = 0; i < states_.size(); ++i) excuse(now, i);

@@ -19,7 +19,8 @@
 // only supplies this evidence, and all verdicts are made here.
 //
 // With tokens, services distrust each other, and step 4 would let any task on A's host take A out of rotation. So a
-// task with a token keeps its endpoint against another service's later claim, until it fails or gives the endpoint up.
+// service with a token keeps its endpoint against another service's later claim, also while its task restarts
+// (endpoints_tenures.cc).
 //
 // Some claims cannot be asked for a proof: those of stock serf agents, of keys without a lease, and of all keys while
 // etcd is unreachable. Such a claim is "excused", which means that it needs no proof as long as it is live (see
@@ -27,6 +28,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 
 #include "announce/messages.h"
 #include "base/containers.h"
@@ -34,6 +36,7 @@
 #include "base/hash_chains.h"
 #include "base/index_set.h"
 #include "base/time.h"
+#include "sidecar/tasks/tenures.h"
 
 namespace shoal::sidecar {
 
@@ -47,6 +50,14 @@ enum class Ownership : std::uint8_t {
   kPending,  // The sidecar is waiting for a proof. Meanwhile it moves the server neither into nor out of rotation.
   kDoubted,  // The proof is overdue.
   kTaken,    // Another claim has won the endpoint.
+};
+
+/// A Reservation says why another service's tenure keeps a claim from its endpoint. The strongest reason comes last.
+enum class Reservation : std::uint8_t {
+  kNone,
+  kBriefly,       // The other service may be restarting, and the claim is that of an attached server.
+  kInUse,         // The other service has a server there.
+  kUntilRestart,  // The claim is that of a waiter (see Tenure).
 };
 
 /// Describes a task's claim to an endpoint. A task has one claim for each of its backends.
@@ -77,6 +88,7 @@ struct Claim {
   std::uint64_t backend = 0;      // This is a hash of the backend's name.
   std::uint64_t lease_owner = 0;  // Identifies the task that wrote a leased key, and is 0 otherwise.
   std::uint64_t token = 0;        // This is the id of the member's token, or 0 if it has none.
+  std::uint64_t run = 0;          // Identifies the start of a task with a token, and is 0 otherwise.
   // Later claims have higher numbers. If a task announces one port for several backends, those claims share a number.
   std::uint64_t order = 0;
   std::uint64_t order_when_gone = 0;
@@ -117,6 +129,8 @@ class ClaimState {
   [[nodiscard]] bool is_live() const { return stage() >= Claim::Stage::kBound; }
   [[nodiscard]] bool is_serving() const { return stage() == Claim::Stage::kServing && !is_taken_; }
   [[nodiscard]] bool is_taken() const { return is_taken_; }
+  [[nodiscard]] Reservation reservation() const { return reservation_; }
+  [[nodiscard]] bool is_reserved() const { return reservation_ != Reservation::kNone; }
   /// Returns true if this member's gossip address is in use by another member, or by another run of the same member.
   [[nodiscard]] bool is_displaced() const { return is_displaced_; }
   /// Returns true if this is a member's claim, and etcd also has a key for the same worker.
@@ -181,7 +195,10 @@ class ClaimState {
   bool is_displaced_ = false;
   bool is_unproven_ = false;
   bool is_only_found_ = false;
-  // The following flags are derived from the other claims to the same endpoint.
+  // The following fields are derived from the other claims to the same endpoint, and from its tenures.
+  Seniority seniority_{};
+  Reservation reservation_ = Reservation::kNone;
+  Reservation told_reservation_ = Reservation::kNone;  // This was the reservation when a change was last reported.
   bool is_taken_ = false;
   bool is_duplicate_ = false;  // True if this key is ignored because a gossip member claims the same endpoint.
   bool is_queued_ = false;     // True if this key is only waiting behind another key of its backend.
@@ -201,6 +218,8 @@ class Endpoints {
 
   explicit Endpoints(std::size_t capacity);
 
+  /// Records when the sidecar has started.
+  void on_start(Instant now);
   /// Must be called after each change to the task's record.
   void update(Instant now, std::uint32_t index, const Claim& claim);
   void release(Instant now, std::uint32_t index);
@@ -222,6 +241,11 @@ class Endpoints {
   /// comes first.
   void withhold(std::uint32_t index, Instant until);
 
+  [[nodiscard]] const Tenures& tenures() const { return tenures_; }
+  /// Call this for each tenure of the state file, before any claim arrives.
+  void restore_tenure(Instant now, const SavedTenure& saved);
+  void end_tenures(Instant now, const std::function<bool(std::uint64_t token)>& is_revoked);
+
   // Returns true if the claim can be asked for a proof.
   [[nodiscard]] bool can_ask(std::uint32_t index) const;
   /// Requests a proof without raising a doubt. Does nothing if `can_ask(index)` is false.
@@ -240,7 +264,7 @@ class Endpoints {
   /// the deletion of a key.
   void on_watch_lost(Instant now);
   void on_deadline(Instant now);
-  [[nodiscard]] Instant next_deadline() const { return excuse_keys_at_; }
+  [[nodiscard]] Instant next_deadline() const { return earlier(excuse_keys_at_, tenures_.next_deadline()); }
 
   [[nodiscard]] const ClaimState& operator[](std::uint32_t index) const { return states_[index]; }
   /// Calls `visit(index)` for each claim to the endpoint.
@@ -273,11 +297,22 @@ class Endpoints {
   void add_doubt(Instant now, std::uint32_t index, Doubt doubt);
   void clear_doubt(Instant now, std::uint32_t index);
 
+  // The next methods are in endpoints_tenures.cc.
+  [[nodiscard]] static bool wants_endpoint(const ClaimState& state);
+  [[nodiscard]] bool any_at(std::uint64_t service, const std::function<bool(const ClaimState&)>& holds) const;
+  /// Sets the seniority and the reservation of each claim to the endpoint.
+  void apply_tenures(Instant now, std::uint64_t service);
+  void reserve_for(Instant now, std::uint64_t service, Tenure& tenure);
+  /// Gives a tenure to each service that has won the endpoint.
+  void grant_tenures(Instant now, std::uint64_t service);
+
   FixedVector<ClaimState> states_;
   HashChains by_service_;
   HashChains by_gossip_;
   IndexSet changed_;
   IndexSet asked_nodes_;
+  Tenures tenures_;
+  Instant tasks_met_at_{};
   std::uint64_t lease_questions_ = 0;
   Instant last_failure_at_{};
   Instant excuse_keys_at_ = kNever;

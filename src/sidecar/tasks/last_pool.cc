@@ -74,6 +74,48 @@ bool read_saved_tags(JsonReader& r, std::size_t tasks_max, std::vector<LastTags>
   });
 }
 
+bool read_hash(JsonReader& r, std::uint64_t& out) {
+  std::string text;
+  r.text(text);
+  std::from_chars(text.data(), text.data() + text.size(), out);
+  return r.ok();
+}
+
+void read_tenure(JsonReader& r, std::size_t tenures_max, std::vector<SavedTenure>& out) {
+  SavedTenure tenure;
+  r.object([&](std::string_view key) {
+    if (key == "endpoint") return read_hash(r, tenure.endpoint);
+    if (key == "token") return r.number(tenure.token);
+    if (key == "backend") return read_hash(r, tenure.backend);
+    if (key == "idle_seconds") return r.number(tenure.idle_seconds);
+    if (key != "waiters") return r.skip();
+    return r.array(
+        [&] { tenure.waiters.size() < Tenures::kWaitersMax ? read_hash(r, tenure.waiters.emplace_back()) : r.skip(); });
+  });
+  if (r.ok() && tenure.endpoint != 0 && tenure.token != 0 && out.size() < tenures_max) out.push_back(std::move(tenure));
+}
+
+void write_tenures(JsonWriter& w, const std::vector<SavedTenure>& tenures) {
+  if (tenures.empty()) return;
+  w.key("tenures");
+  w.begin_array();
+  for (const SavedTenure& tenure : tenures) {
+    w.begin_object();
+    w.text("endpoint", std::to_string(tenure.endpoint));
+    w.number("token", static_cast<std::int64_t>(tenure.token));
+    w.text("backend", std::to_string(tenure.backend));
+    if (tenure.idle_seconds != 0) w.number("idle_seconds", tenure.idle_seconds);
+    if (!tenure.waiters.empty()) {
+      w.key("waiters");
+      w.begin_array();
+      for (const std::uint64_t waiter : tenure.waiters) w.text(std::to_string(waiter));
+      w.end_array();
+    }
+    w.end_object();
+  }
+  w.end_array();
+}
+
 void write_weight(JsonWriter& w, const announce::Announcement& word) {
   if (!word.role.is_guarded()) return w.number(word.role.is_backup ? "backup_weight" : "weight", word.weight);
   w.number("guarded_weight", word.weight);
@@ -141,6 +183,7 @@ std::string to_json(const LastPool& pool) {
     w.end_object();
   }
   w.end_array();
+  write_tenures(w, pool.tenures);
   w.end_object();
   out += '\n';
   return out;
@@ -156,6 +199,7 @@ std::optional<LastPool> last_pool_from_json(std::string_view bytes, std::size_t 
     if (key == "written_ms") return r.number(out.written_ms);
     if (key == "rules") return r.array([&] { read_saved_rule(r, out.rules); });
     if (key == "tags") return read_saved_tags(r, servers_max, out.tags);
+    if (key == "tenures") return r.array([&] { read_tenure(r, 2 * servers_max, out.tenures); });
     if (key != "servers") return r.skip();
     return r.array([&] {
       LastServer server;

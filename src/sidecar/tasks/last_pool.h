@@ -13,6 +13,7 @@
 // A server with "protected": true or "tls": true has "guarded_weight" for the same reason, and "backup": true if it is
 // a backup too.
 // A task with a token has "token", which is the token's id as a number.
+// "tenures" lists the ports that services with tokens keep (tenures.h). Its hashes are decimal strings.
 // Nothing in it is believed unseen: each place is connected to before HAProxy hears of it (haproxy.verify), and each
 // task asked at its gossip port.
 #pragma once
@@ -27,6 +28,7 @@
 #include "announce/messages.h"
 #include "base/endpoint.h"
 #include "share/rule_book.h"
+#include "sidecar/tasks/tenures.h"
 
 namespace shoal::sidecar {
 
@@ -48,6 +50,7 @@ struct LastPool {
   std::vector<LastServer> servers;
   std::vector<share::VersionedRule> rules;  // For a RuleBook to judge.
   std::vector<LastTags> tags;               // Of the tasks whose weights depend on them.
+  std::vector<SavedTenure> tenures{};
 };
 
 [[nodiscard]] std::string to_json(const LastPool& pool);

@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "base/joined.h"
+#include "base/rng.h"
 #include "haproxy/backup_name.h"
 
 namespace shoal::sidecar {
@@ -62,7 +63,8 @@ Registry::Registry(const RegistryOptions& options)
       changed_(options.members_max),
       by_node_(options.members_max),
       by_server_(options.members_max),
-      starts_(options.tombstones_max, options.tombstone_life, options.default_pool) {
+      starts_(options.tombstones_max, options.tombstone_life, options.default_pool),
+      quota_(options.members_max) {
   SHOAL_ASSERT(options.members_max > 0 && options.tombstones_max > 0);
   SHOAL_ASSERT(haproxy::is_name(options.server_prefix, decltype(options.server_prefix)::capacity()));
 }
@@ -135,7 +137,9 @@ std::uint32_t Registry::find_or_add_further(std::uint32_t first, const announce:
     last = i;
     ++count;
   }
-  const std::uint32_t index = count == kFurtherMax ? kNone : add_fact(records_[first].node);
+  // A server from the state file is one that the token already holds.
+  const bool lacks_quota = quota_.is_used_up(records_[first].token) && !records_[first].is_remembered();
+  const std::uint32_t index = count == kFurtherMax || lacks_quota ? kNone : add_fact(records_[first].node);
   if (index == kNone) return kNone;
   const TaskRecord& node = records_[first];
   TaskRecord& record = records_[index];
@@ -145,6 +149,7 @@ std::uint32_t Registry::find_or_add_further(std::uint32_t first, const announce:
   record.tags = node.tags;
   record.wish = node.wish;
   record.token = node.token;
+  quota_.add(record.token);
   records_[last].next = index;
   return index;
 }
@@ -165,6 +170,8 @@ std::uint32_t Registry::on_member(Instant now, std::string_view node, const IpAd
 void Registry::set_token(std::uint32_t first, std::uint64_t token) {
   each_of_node(first, [&](std::uint32_t index) {
     TaskRecord& record = records_[index];
+    quota_.remove(record.token);
+    quota_.add(token);
     const bool has_changed_hands = std::exchange(record.token, token) != token && token != 0;
     // The name's former holder may have used the new holder's start id, in order to make that start count as departed.
     if (has_changed_hands && (record.announcement.has_departed() || record.name_taken)) {
@@ -202,6 +209,7 @@ void Registry::set_member(Instant now, std::uint32_t index, const IpAddress& add
 void Registry::update_claim(Instant now, std::uint32_t index) {
   const TaskRecord& record = records_[index];
   const GossipPeer& peer = node_of(record).peer;
+  const std::uint64_t start_id = record.announcement->generation.start_id;
   endpoints_.update(now, index,
                     {.stage = stage_of(record),
                      .is_key = record.by_key,
@@ -216,6 +224,7 @@ void Registry::update_claim(Instant now, std::uint32_t index) {
                      .backend = hash64(record.announcement->pool.bytes()),
                      .lease_owner = record.owner,
                      .token = record.token,
+                     .run = record.token == 0 ? 0 : mix64(record.token) ^ start_id,
                      .order = record.order,
                      .order_when_gone = record.membership.order_when_gone()});
 }
@@ -559,6 +568,7 @@ void Registry::forget(Instant now, std::uint32_t index) {
   TaskRecord& record = records_[index];
   SHOAL_ASSERT(record.used && (record.is_further() || record.next == kNone));
   starts_.bury(now, record);
+  quota_.remove(record.token);
   by_server_.set(index, 0);
   if (record.is_further()) {
     std::uint32_t before = record.first;

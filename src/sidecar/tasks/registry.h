@@ -21,6 +21,7 @@
 #include "base/endpoint.h"
 #include "base/index_set.h"
 #include "base/member_status.h"
+#include "base/quota.h"
 #include "base/time.h"
 #include "haproxy/runtime/runtime_codec.h"
 #include "sidecar/tasks/endpoints.h"
@@ -121,6 +122,8 @@ class Registry {
 
   /// Records the id of the token that the node has proved, or 0. REQUIRES: `first` is the node's first record.
   void set_token(std::uint32_t first, std::uint64_t token);
+  /// Counts the records of each token. A token that has used up its half gets no further record.
+  [[nodiscard]] const Quota& quota() const { return quota_; }
   /// After each change of the node's GossipPeer. REQUIRES, as do the next two: `first` is its first record.
   void set_gossip_address(Instant now, std::uint32_t first, const Endpoint& address);
   /// The task has answered, with our nonce, a solicit that was sent to its gossip address at `asked_at`.
@@ -214,6 +217,7 @@ class Registry {
   NameIndex by_node_;           // First records.
   HashChains by_server_;        // By pool and the stem of the name.
   StartHistory starts_;
+  Quota quota_;
   std::uint64_t announced_ = 0;
   std::uint64_t changes_ = 0;
   std::uint64_t refused_full_ = 0;

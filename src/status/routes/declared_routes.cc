@@ -10,8 +10,10 @@ bool DeclaredRoutes::put(Instant now, Key key, const route::Declaration& declara
   constexpr std::size_t kFormerMax = 4;
   auto known = entries_.find(key);
   if (known == entries_.end()) {
-    if (is_full() || (declaration.empty() && !stage.is_on_trial)) return false;
+    if (is_full() || quota_.is_used_up(stage.token) || (declaration.empty() && !stage.is_on_trial)) return false;
     known = entries_.emplace(std::move(key), Entry{}).first;
+    known->second.token = stage.token;
+    quota_.add(stage.token);
   } else if (key.start_id != 0 && stage.seq <= known->second.seq) {
     known->second.heard_at = now;
     return false;
@@ -61,8 +63,10 @@ void DeclaredRoutes::sweep(Instant now, const sidecar::Registry& registry) {
       const sidecar::LastAnnouncement& last = registry[index].announcement;
       return last.is_of_start(entry.first.start_id) && last->pool == entry.first.backend && !last.has_departed();
     };
-    return now - entry.second.heard_at > kConfirmedWithin &&
-           !registry.any_of_node(registry.find(entry.first.node), is_its);
+    const bool is_over = now - entry.second.heard_at > kConfirmedWithin &&
+                         !registry.any_of_node(registry.find(entry.first.node), is_its);
+    if (is_over) quota_.remove(entry.second.token);
+    return is_over;
   });
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/quota.h"
 #include "route/route.h"
 #include "sidecar/tasks/registry.h"
 
@@ -14,7 +15,7 @@ namespace shoal::status {
 
 class DeclaredRoutes {
  public:
-  explicit DeclaredRoutes(std::size_t capacity) : capacity_(capacity) {}
+  explicit DeclaredRoutes(std::size_t capacity) : capacity_(capacity), quota_(capacity) {}
 
   struct Key {
     std::string node;
@@ -28,6 +29,7 @@ class DeclaredRoutes {
   struct Stage {
     std::uint64_t seq = 0;  // Of two announcements, the one with the higher number counts. An etcd key has no number.
     bool is_on_trial = false;  // True if a reload has changed the routes, and may yet undo that.
+    std::uint64_t token = 0;   // This is the id of the task's token, which may have half of the table, or 0.
   };
 
   /// Returns true if the call added or changed an entry.
@@ -49,11 +51,13 @@ class DeclaredRoutes {
     Instant heard_at{};
     std::uint64_t seq = 0;
     std::vector<route::Declaration> former{};
+    std::uint64_t token = 0;
   };
 
   [[nodiscard]] const Entry* entry_of(const sidecar::TaskRecord& record) const;
 
   std::size_t capacity_;
+  Quota quota_;
   std::map<Key, Entry> entries_;
 };
 

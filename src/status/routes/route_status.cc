@@ -92,6 +92,8 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
     return lacks_route(Reason::kNone, "its protected routes wait until HAProxy answers");
   }
   if (standing.proxies_up == 0 || record.reachability.was_unreachable()) return;
+  // The routes wait for the port, and the task has already been told why it lacks that.
+  if (record.token != 0 && core.registry().claim_of(record).is_taken()) return;
   const std::string_view backend = record.announcement->pool.view();
   if (verdict->waits) return lacks_route(Reason::kNone, "its routes wait until the proxy knows that they are free");
   // A protected task that has been granted its routes stays unrouted until HAProxy has its protection.

@@ -14,7 +14,7 @@ unit_sidecar_sources = files('admission_test.cc', 'adoption_test.cc', 'backend_c
   'server_status_test.cc', 'sidecar_test.cc', 'slot_allocator_test.cc', 'silent_hosts_test.cc', 'slots_test.cc', 'step_commands_test.cc',
   'core_shares_test.cc', 'stop_test.cc', 'table_reader_test.cc', 'task_record_test.cc', 'waiting_queries_test.cc',
   'backend_configs_test.cc', 'first_file_test.cc', 'lease_wait_test.cc', 'target_test.cc',
-  'pause_test.cc', 'warm_up_level_test.cc', 'warm_ups_test.cc')
+  'pause_test.cc', 'tenures_test.cc', 'warm_up_level_test.cc', 'warm_ups_test.cc')
 # Optimised a little: its harness goes through hours of virtual time.
 # The quick build cannot optimise, because its precompiled header forbids that.
 unit_sidecar_args = get_option('optimization') == 'plain' ? [] : ['-O1']

@@ -1062,4 +1062,19 @@ TEST_CASE("a task that asks for too many backends is told so, and what it has st
   CHECK(t.take().find(": accepted") != std::string::npos);
 }
 
+TEST_CASE("The silent tasks of one token do not delay the solicit for a task of another token") {
+  Trace t;
+  const auto join = [&t](const std::string& node, std::uint8_t host, std::uint64_t token) {
+    t.queries.on_member(t.now, {node, gossip(host), MemberStatus::kAlive, true, true, {}, token}, t.out);
+    t.drain();
+  };
+  for (std::uint8_t host = 1; host <= 100; ++host) join("silent-" + std::to_string(host), host, 7);
+  join("other", 200, 8);
+  CHECK(t.asked.back().node == "other");
+  t.after(1min);
+  std::set<std::string> asked;
+  for (const Asked& one : t.asked) asked.insert(one.node);
+  CHECK(asked.size() == 101);
+}
+
 }  // namespace shoal::sidecar::queries_test

@@ -125,4 +125,13 @@ TEST_CASE("the routes of a key in etcd may change, but those of a task may not")
   CHECK_FALSE(declared.put({}, {"task", "web", 1}, {"a.test"}, {.seq = 4}));
 }
 
+TEST_CASE("one token's declarations leave half of the table to the others") {
+  DeclaredRoutes declared(4);
+  for (std::uint64_t start = 1; start <= 3; ++start) {
+    CHECK(declared.put({}, {"greedy", "web", start}, {"a.test"}, {.seq = 1, .token = 7}) == (start <= 2));
+  }
+  CHECK(declared.put({}, {"greedy", "web", 1}, {"b.test"}, {.seq = 2, .token = 7}));
+  CHECK(declared.put({}, {"other", "api", 1}, {"c.test"}, {.seq = 1, .token = 8}));
+}
+
 }  // namespace shoal::status::routes_test

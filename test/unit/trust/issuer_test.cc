@@ -66,4 +66,9 @@ TEST_CASE("a request for a token that could not work, or would allow more than i
   }
 }
 
+TEST_CASE("a token cannot name so many routes that their variants would fill half of a proxy's table") {
+  CHECK(issue({.routes = std::vector<std::string>(100, "a")}).ok());
+  CHECK(test::contains(issue({.routes = std::vector<std::string>(101, "a")}).error().message, "at most 100 routes"));
+}
+
 }  // namespace shoal::trust::issuer_test

@@ -10,6 +10,7 @@ unit_trust_sources = files(
   'key_follower_test.cc',
   'ledger_test.cc',
   'rights_test.cc',
+  'roster_test.cc',
   'message_filter_test.cc',
   'sessions_test.cc',
   'token_test.cc',

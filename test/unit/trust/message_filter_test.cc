@@ -206,8 +206,8 @@ TEST_CASE_FIXTURE(FilteredNode, "a flood of refused members does not fill the me
   for (std::size_t i = 0; i < 10 * options.peers_max; ++i) {
     CHECK_FALSE(passes({"old-" + std::to_string(i), place(10)}, kAnnounceQuery, announcement("web")));
   }
-  CHECK(filter.refusals().size() == options.peers_max);
-  CHECK(host.refusals.size() == options.peers_max);
+  CHECK(filter.refusals().size() == options.peers_max / 2);
+  CHECK(host.refusals.size() == options.peers_max / 2);
 }
 
 TEST_CASE_FIXTURE(FilteredNode, "a task's tags cannot make it pass for a proxy, a stock agent or another service") {
@@ -222,6 +222,20 @@ TEST_CASE_FIXTURE(FilteredNode, "a task's tags cannot make it pass for a proxy, 
   // The tag that names a protocol version must survive when the tags are cut to their limit.
   const std::string crowded = filtered({{"large", std::string(492, 'x')}, {"shoal", "3"}});
   CHECK_FALSE(wire::tag_value(as_bytes(crowded), "shoal").empty());
+}
+
+TEST_CASE_FIXTURE(FilteredNode, "one token's refusals leave half of the table to the others") {
+  const Grant greedy = task_grant(7, "", "web");
+  const Grant other = task_grant(8, "", "web");
+  for (int i = 0; i < 100; ++i) {
+    CHECK_FALSE(objection({"greedy", place(7), &greedy}, announcement("api" + std::to_string(i))).empty());
+  }
+  CHECK(filter.refusals().size() == options.peers_max / 2);
+  CHECK_FALSE(objection({"other", place(8), &other}, announcement("api")).empty());
+  CHECK(host.refusals.back().node == "other");
+  filter.forget_if([](const Refusal&) { return true; });
+  CHECK_FALSE(objection({"greedy", place(7), &greedy}, announcement("api")).empty());
+  CHECK(filter.refusals().size() == 1);
 }
 
 }  // namespace shoal::trust::message_filter_test

@@ -96,4 +96,19 @@ TEST_CASE("the refusal of a request names the token that would do") {
   CHECK(test::contains(refusal_for(Holder::kOperator, "/v1/keys/use", "{}"), "SHOAL_TRUST_SECRET"));
 }
 
+TEST_CASE("only a token for a task's backends may force that task to leave") {
+  const auto backends = [](std::string_view name) {
+    return name == "web-1" ? std::vector<std::string>{"web"} : std::vector<std::string>{};
+  };
+  const auto may = [&](const Grant& grant, const std::string& name) {
+    const std::string body = R"({"name": ")" + name + R"("})";
+    return refusal_of_request(grant, *admin::find_endpoint("/v1/force-leave"), body, {backends, backends}).empty();
+  };
+  CHECK_FALSE(may(task_grant(1, "", "api"), "web-1"));
+  CHECK_FALSE(may(operator_grant(1, "api"), "web-1"));
+  CHECK(may(task_grant(1, "", "web"), "web-1"));
+  CHECK(may(operator_grant(1), "web-1"));
+  CHECK(may(task_grant(1, "", "api"), "an-agent"));
+}
+
 }  // namespace shoal::trust::rights_test

@@ -112,4 +112,12 @@ TEST_CASE("a flood of hellos pushes out older handshakes, but not a peer's sessi
   CHECK(sessions.find(9'000) != nullptr);
 }
 
+TEST_CASE("one token's hellos do not push out another token's handshake") {
+  Sessions sessions;
+  sessions.add({}, {1, {}, 1, false, {{.id = 7}}});
+  for (SessionId id = 2; id <= 10'000; ++id) sessions.add({}, {id, {}, 1, false, {{.id = 8 + id % 3}}});
+  CHECK(sessions.find(1) != nullptr);
+  CHECK(sessions.find(2) == nullptr);
+}
+
 }  // namespace shoal::trust::sessions_test

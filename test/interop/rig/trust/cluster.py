@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 
 from rig import (PYTHON, SHOAL, WORKER, Say, Shoal, TimedOut, Worker, check, merged, own_run_directory, servers_in,
@@ -127,6 +128,16 @@ def stop_promptly(*tasks):
         task.program.process.terminate()
     for task in tasks:
         check(task.wait(PROMPTLY) == 0, f"{task.name} did not stop with 0")
+
+
+@contextlib.contextmanager
+def paused(task):
+    """Suspends a task, while its worker goes on."""
+    task.signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        task.signal(signal.SIGCONT)
 
 
 class Commands:
