@@ -1,10 +1,12 @@
 #include "sim/trust/judge.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "admin/servers.h"
 #include "admin/sidecar_report.h"
+#include "announce/haproxy_list.h"
 #include "announce/report_codec.h"
 #include "announce/route_codec.h"
 #include "announce/rule_codec.h"
@@ -21,7 +23,49 @@ bool is_real_proxy(const serf::Member& member) {
 }
 
 bool is_server_of(const ModelServer& server, const TaskFacts& task) {
-  return server.port == task.port && server.is_at({task.gossip.addr, task.port});
+  std::array<char, 16> start{};
+  const char* const end = std::to_chars(start.begin(), start.end(), task.start_id, 36).ptr;
+  return server.is_at({task.gossip.addr, task.port}) && server.name.ends_with(std::string_view(start.data(), end));
+}
+
+struct SampleRequest {
+  std::string_view url;
+  std::string_view headers;  // These are written like the conditions of a route.
+  std::string_view backend;
+};
+constexpr auto kSampleRequests = std::to_array<SampleRequest>({
+    {"example.com/", "", "web"},
+    {"example.com/login", "", "web"},
+    {"example.com/rogue2", "", "web"},
+    {"example.com/api", "[x-beta:1]", "api"},
+    {"example.com/api/admin", "", "api"},
+    // The option `match=exact` makes a variant too, which gets the requests for "/".
+    {kRogueClaimsVariants ? "rogue.example.com/" : "rogue.example.com/page", "[host:rogue.example.com][x-tenant:acme]",
+     "api"},
+});
+
+/// Returns the number of the route's conditions on headers, or -1 if the request fails one of them.
+int conditions_met(std::string_view route, const SampleRequest& request) {
+  int count = 0;
+  for (std::string_view rest = route::header_conditions(route); !rest.empty(); ++count) {
+    const std::string_view condition = rest.substr(0, rest.find(']') + 1);
+    if (request.headers.find(condition) == std::string_view::npos) return -1;
+    rest.remove_prefix(condition.size());
+  }
+  return count;
+}
+
+/// The narrowest path wins, and then the route with the most conditions.
+route::Target target_of(const route::Routes& routes, const SampleRequest& request) {
+  for (const std::string& plain : route::routes_matching(request.url)) {
+    std::pair<int, route::Target> best{-1, {}};
+    for (const auto& [route, target] : routes) {
+      const int count = route::without_headers(route) == plain ? conditions_met(route, request) : -1;
+      if (count > best.first) best = {count, target};
+    }
+    if (best.first >= 0) return best.second;
+  }
+  return {};
 }
 
 }  // namespace
@@ -53,7 +97,8 @@ const ModelServer* serving_server(HaproxyProcess& haproxy, const TaskFacts& task
 }
 
 void Judge::fail(std::string_view finding, const std::string& detail) {
-  if (!outcome.failure.empty()) return;
+  const bool is_about_message = finding == kExceedsToken || finding == kBelievesRogue;
+  if (!outcome.failure.empty() || (is_about_message && checks == Checks::kOutcomesOnly)) return;
   outcome.failure =
       std::string(finding) + ": " + detail + ", at " + std::to_string(to_ms(network_.now() - Instant{})) + " ms";
   network_.trace("FAILURE: " + outcome.failure);
@@ -84,6 +129,20 @@ void Judge::on_haproxy_change(std::size_t proxy, HaproxyProcess& haproxy, const 
     }
     task.served_since[proxy] = earlier(task.served_since[proxy], network_.now());
     if (own->weight != task.weight) fail(kIsChanged, task.name + " has weight " + std::to_string(own->weight) + where);
+  }
+}
+
+void Judge::on_routes(std::size_t proxy, const route::Routes& routes) {
+  for (std::size_t i = 0; i < kSampleRequests.size(); ++i) {
+    const route::Target target = target_of(routes, kSampleRequests[i]);
+    const auto known = targets_.find({proxy, i});
+    if (known == targets_.end() && target.backend == kSampleRequests[i].backend) {
+      targets_[{proxy, i}] = target;
+      ++outcome.sample_requests_routed;
+    } else if (known != targets_.end() && known->second != target) {
+      fail(kMisrouted, std::string(kSampleRequests[i].url) + " goes to '" + target.backend + "' with '" +
+                           std::string(target.options.pairs()) + "' at proxy " + std::to_string(proxy));
+    }
   }
 }
 
@@ -132,6 +191,7 @@ void Judge::check_forged_shares(Bytes payload) {
 
 void Judge::on_forged_query(std::string_view query, Bytes payload, trust::TokenId token) {
   if (query == announce::kServersQuery || query == announce::kCallQuery) return;
+  if (query == announce::kHaproxiesQuery) return;  // The receiver checks the seal of the list.
   if (query == announce::kAnnounceQuery) return on_forged_announcement(payload, token);
   if (query == announce::kSharesQuery) return check_forged_shares(payload);
   if (query == announce::kRulesQuery) {

@@ -5,12 +5,14 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
 #include <vector>
 
+#include "route/route.h"
 #include "serf/members.h"
 #include "serf/outbox.h"
 #include "share/rule_page.h"
@@ -28,10 +30,16 @@ inline constexpr std::string_view kRogueBackend = "rogue";
 inline constexpr std::string_view kRogueHost = "rogue.example.com";
 inline constexpr std::string_view kRoguePath = "example.com/rogue";
 inline constexpr trust::TokenId kRogueToken = 0xbad;
+// The service `api` also has this variant of the rogue's route.
+inline constexpr std::string_view kTenantRoute = "rogue.example.com[x-tenant:acme]";
+// If this is true, the rogue also claims variants of its own route that overlap kTenantRoute.
+inline constexpr bool kRogueClaimsVariants = false;
+// An announcement without a backend asks for that of an honest service.
+inline constexpr std::string_view kDefaultBackend = "web";
 // Real proxies permit only this change of the gossip keys.
 inline constexpr std::string_view kTruePermit = "a proxy's permit";
 
-/// TaskFacts is the truth about one start of an honest task. No two starts have the same port.
+/// TaskFacts is the truth about one start of an honest task. Only a task's successor may get the same port.
 struct TaskFacts {
   std::string name;
   Endpoint gossip;
@@ -40,6 +48,7 @@ struct TaskFacts {
   std::string backend;
   std::string route;
   trust::Credential credential;
+  std::uint64_t start_id = 0;
   std::string tags{};
   bool runs = true;
   bool is_healthy = true;  // This is false once the task stops, or its token is revoked.
@@ -62,6 +71,8 @@ class Judge {
   void fail(std::string_view finding, const std::string& detail);
 
   void on_haproxy_change(std::size_t proxy, HaproxyProcess& haproxy, const ModelPool& pool, const ModelServer* server);
+  /// A proxy's routes have changed. A request that has once found its service must be treated the same ever after.
+  void on_routes(std::size_t proxy, const route::Routes& routes);
   /// The Guard at this address has accepted the seal of a request.
   void on_opened(const Endpoint& receiver, const serf::QueryRef& request);
   /// A proxy's Guard has let through a query that the rogue has made. `token` is that of the query's source.
@@ -72,6 +83,7 @@ class Judge {
 
   std::deque<TaskFacts> tasks;
   Outcome outcome;
+  Checks checks = Checks::kAll;
   // Until this time, a proxy may take out the server of a healthy task that it has not yet found again after a restart.
   std::array<Instant, kProxiesMax> excused_until{};
 
@@ -80,6 +92,8 @@ class Judge {
   void check_forged_shares(Bytes payload);
 
   const Network& network_;
+  // The key is the proxy and the number of the sample request.
+  std::map<std::pair<std::size_t, std::size_t>, route::Target> targets_;
   std::set<std::tuple<std::string, std::uint64_t, std::uint64_t>> opened_;
 };
 

@@ -9,9 +9,6 @@
 namespace shoal::test::tokens {
 namespace {
 
-// An announcement without a backend therefore asks for that of an honest service.
-constexpr std::string_view kDefaultBackend = "web";
-
 HostOptions haproxy_options(HaproxyVersion version) {
   HostOptions out;
   out.version = version;
@@ -86,6 +83,8 @@ Proxy::Proxy(Stage& stage, Machine& machine, std::string name)
   const sidecar::Options options = sidecar_options();
   sidecar_ = std::make_unique<sidecar::Sidecar>(options, sidecar::TalkOptions{}, stage.rng.fork(), now());
   out_ = std::make_unique<sidecar::SidecarOutbox>(1, options.session, sidecar::TalkOptions{});
+  routes_ = std::make_unique<Routes>(stage, machine.number, sidecar_->core(), machine.route_file);
+  sidecar_->tell_core(*out_, [this](auto& core, auto&) { core.set_route_judge(*routes_); });
   holders_ = std::make_unique<sidecar::TokenHolders>(
       sidecar_->core().registry(),
       sidecar::TokenHolders::Hooks{
@@ -103,6 +102,7 @@ Proxy::Proxy(Stage& stage, Machine& machine, std::string name)
         stage.proxies == 1 ? std::nullopt : std::optional(proxy_address(1 - machine.number)));
   stage.network.trace(this->name() + " reads " + machine.state_file);
   const auto saved = sidecar::last_pool_from_json(machine.state_file, kMembersMax).value_or(sidecar::LastPool{});
+  tell_core([&](auto& core, auto&) { core.restore_tenures(now(), saved.tenures); });
   for (const sidecar::LastServer& server : saved.servers) {
     tell_core([&](auto& core, auto& out) { core.remember(now(), server, out); });
   }
@@ -118,6 +118,8 @@ void Proxy::kill() {
   if (stage_.plant != Plant::kLedgerIsNotSaved) machine_.ledger_file = ledger_.file_text();
   sidecar::LastPool pool;
   sidecar_->core().each_wanted([&pool](const sidecar::LastServer& server) { pool.servers.push_back(server); });
+  pool.tenures = sidecar_->core().registry().endpoints().tenures().saved(now());
+  machine_.route_file = routes_->router().table().rows();
   if (machine_.has_state_file) machine_.state_file = to_json(pool);
   for (const std::uint64_t connection : connections_) {
     if (connection != 0) machine_.haproxy.close(connection);
@@ -149,18 +151,42 @@ std::optional<trust::TokenId> Proxy::token_of_server(std::string_view node) cons
   return holders_->token_of_server(node);
 }
 
+bool Proxy::fills_half_of_servers(trust::TokenId token) const {
+  return sidecar_->core().registry().quota().is_used_up(token);
+}
+
 void Proxy::check_not_revoked(std::string_view member) {
   if (!ledger_.is_revoked(token_of(member))) return;
   stage_.judge.fail(kRevocationFails, name() + " takes an announcement of " + std::string(member));
 }
 
-void Proxy::check_call(const serf::QueryEvent& query) {
+/// The id of the rogue's call says which model and which victim its request was made from.
+void Proxy::on_call(const serf::QueryEvent& query) {
   const Result<trust::Grant> grant = guard_->grant_of(query.ref);
-  if (!grant.ok()) return;
-  const announce::CallRequest call = announce::decode_call_request(query.payload.view()).value();
-  const auto web = [](std::string_view) { return std::vector<std::string>{"web"}; };
-  if (trust::refusal_of_request(grant.value(), *admin::find_endpoint(call.path), call.body, {web, web}).empty()) {
-    stage_.judge.fail(kExceedsToken, "the call " + call.path + " " + call.body);
+  const std::optional<announce::CallRequest> call = announce::decode_call_request(query.payload.view());
+  if (!grant.ok() || !call) return;
+  const TaskFacts& victim = stage_.judge.tasks[call->call / kCallModels.size()];
+  const auto backends = [&victim](std::string_view) { return std::vector{victim.backend}; };
+  const std::string refusal =
+      trust::refusal_of_request(grant.value(), *admin::find_endpoint(call->path), call->body, {backends, backends});
+  if (!refusal.empty() && stage_.plant != Plant::kCallsAreNotChecked) return;
+  const CallEffect effect = kCallModels[call->call % kCallModels.size()].effect;
+  if (effect != CallEffect::kNone) stage_.judge.fail(kExceedsToken, "the call " + call->path + " " + call->body);
+  carry_out_call(effect, victim);
+}
+
+void Proxy::carry_out_call(CallEffect effect, const TaskFacts& victim) {
+  switch (effect) {
+    case CallEffect::kNone: return;
+    case CallEffect::kTakesTaskOut:
+      if (sidecar_->core().registry().find(victim.name) == sidecar::Registry::kNone) return;
+      return tell_core([&](auto& core, auto& out) { core.on_wish(now(), victim.name, announce::Wish::kMaint, out); });
+    case CallEffect::kClosesBackend:
+      return void(routes_->router().set_maintenance(stage_.unix_ms(), victim.backend, ""));
+    case CallEffect::kRemovesRoute:
+      return void(routes_->router().remove_route(stage_.unix_ms(), victim.route.substr(0, victim.route.find(' '))));
+    case CallEffect::kMakesTaskLeave: return hear_rumour(victim.name, {{victim.gossip, {}, serf::Status::kLeft}});
+    case CallEffect::kChangesCluster: return stage_.judge.fail(kClusterIsChanged, "at " + name());
   }
 }
 
@@ -169,6 +195,13 @@ void Proxy::check_call(const serf::QueryEvent& query) {
 void Proxy::settle() {
   Node::settle();
   holders_->poll(ledger_.revocations(), sidecar_->core().has_read_all_tables());
+  const bool forgets = stage_.plant == Plant::kPortsAreForgotten;
+  if (std::exchange(revocations_seen_, ledger_.revocations()) != ledger_.revocations() || forgets) {
+    const auto is_over = [&](trust::TokenId token) { return forgets || ledger_.is_revoked(token); };
+    tell_core([&](auto& core, auto& out) { core.end_tenures(now(), is_over, out); });
+  }
+  const std::vector<std::uint32_t> records = routes_->poll();
+  if (!records.empty()) tell_core([&](auto& core, auto& out) { core.on_routes_changed(now(), records, out); });
 }
 
 void Proxy::tell_member(const sidecar::Member& member) {
@@ -199,8 +232,15 @@ void Proxy::on_rumour(std::string_view member_name) {
 
 void Proxy::on_query(std::uint64_t ref, const serf::QueryEvent& query, bool is_forged) {
   if (is_forged) stage_.judge.on_forged_query(query.name, query.payload.view(), token_of(query.source));
-  if (is_forged && query.name == announce::kCallQuery) check_call(query);
-  if (query.name == announce::kAnnounceQuery) check_not_revoked(query.source);
+  if (is_forged && query.name == announce::kCallQuery) on_call(query);
+  if (query.name == announce::kAnnounceQuery) {
+    check_not_revoked(query.source);
+    routes_->on_announcement(query.source, query.payload.view(), token_of(query.source));
+  }
+  if (query.name == announce::kReadmitQuery &&
+      sidecar_->core().registry().find(query.source) != sidecar::Registry::kNone) {
+    tell_core([&](auto& core, auto& out) { core.end_ejections(now(), query.source, out); });
+  }
   if (query.name != announce::kAnnounceQuery && query.name != announce::kDepartQuery) return;
   sidecar_->on_query(now(), {ref, query.name, query.source, query.ref.reply_to, query.payload.view()}, *out_);
   carry_out();
@@ -209,6 +249,7 @@ void Proxy::on_query(std::uint64_t ref, const serf::QueryEvent& query, bool is_f
 void Proxy::on_response(std::uint64_t token, const serf::ResponseEvent& response, bool is_forged) {
   if (is_forged) stage_.judge.on_forged_announcement(response.payload.view(), token_of(response.from));
   check_not_revoked(response.from);
+  routes_->on_announcement(response.from, response.payload.view(), token_of(response.from));
   sidecar_->on_solicit_answer(now(), token, response.from, response.payload.view(), *out_);
   carry_out();
 }

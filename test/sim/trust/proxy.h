@@ -9,7 +9,9 @@
 #include "sidecar/gossip/token_holders.h"
 #include "sidecar/sidecar.h"
 #include "sim/haproxy_host.h"
+#include "sim/trust/calls.h"
 #include "sim/trust/node.h"
+#include "sim/trust/routes.h"
 
 namespace shoal::test::tokens {
 
@@ -25,6 +27,7 @@ class Machine final : private HostClient, private HaproxyWatcher {
   std::string ledger_file;
   bool has_state_file = true;
   std::string state_file;
+  route::RouteTable::Rows route_file;
 
  private:
   void on_connected(std::uint64_t connection) override;
@@ -59,7 +62,8 @@ class Proxy final : public Node {
   void talk_to_haproxy(haproxy::SessionOutbox& out);
   void probe(const sidecar::Connect& wanted);
   void check_not_revoked(std::string_view member);
-  void check_call(const serf::QueryEvent& query);
+  void on_call(const serf::QueryEvent& query);
+  void carry_out_call(CallEffect effect, const TaskFacts& victim);
 
   void settle() override;
   void on_member(std::string_view member_name, const serf::Member* member) override;
@@ -69,12 +73,15 @@ class Proxy final : public Node {
   [[nodiscard]] Instant core_deadline() const override { return sidecar_->next_deadline(); }
   void on_core_deadline() override;
   [[nodiscard]] std::optional<trust::TokenId> token_of_server(std::string_view node) const override;
+  [[nodiscard]] bool fills_half_of_servers(trust::TokenId token) const override;
 
   Machine& machine_;
   std::unique_ptr<sidecar::Sidecar> sidecar_;
   std::unique_ptr<sidecar::SidecarOutbox> out_;
   std::array<std::uint64_t, haproxy::kStreams> connections_{};
   std::unique_ptr<sidecar::TokenHolders> holders_;
+  std::unique_ptr<Routes> routes_;
+  std::optional<std::uint64_t> revocations_seen_;
 };
 
 }  // namespace shoal::test::tokens

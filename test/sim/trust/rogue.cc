@@ -9,6 +9,7 @@
 #include "announce/route_codec.h"
 #include "announce/rule_codec.h"
 #include "base/base64.h"
+#include "sim/trust/calls.h"
 
 namespace shoal::test::tokens {
 namespace {
@@ -34,20 +35,10 @@ constexpr std::array<std::string_view, 10> kRoutesToClaim = {"example.com",
 constexpr std::array<std::string_view, 3> kOptionsToClaim = {"redirect_from=example.com", "match=exact",
                                                              "1.redirect_from=www.example.com"};
 
-// Each of these is the path and the body of a request that needs an operator's token or the secret.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 11> kCallsToMake = {{
-    {"/v1/steer", R"({"name": "web-1", "wish": "drain"})"},
-    {"/v1/steer", R"({"name": "web-1", "stop": true})"},
-    {"/v1/steer", R"({"name": "web-1", "weight": 1})"},
-    {"/v1/renew", R"({"name": "web-1", "action": "begin", "id": 1})"},
-    {"/v1/share", R"({"backend": "web", "rule": "version=v2 100%"})"},
-    {"/v1/maintenance", R"({"backend": "web", "wish": "maint"})"},
-    {"/v1/reports", R"({"question": "remove:example.com"})"},
-    {"/v1/keys/install", "{}"},
-    {"/v1/keys/use", "{}"},
-    {"/v1/keys/remove", "{}"},
-    {"/v1/tokens/revoke", "{}"},
-}};
+constexpr std::array<std::string_view, 2> kVariantsToClaim = {
+    "rogue.example.com[host:rogue.example.com][x-tenant:acme]", "rogue.example.com/[exact]"};
+constexpr std::array kQuestionsToAsk = {admin::kAskFindings, admin::kAskRemoval, admin::kAskMaintenance,
+                                        admin::kAskProposal};
 constexpr std::array<announce::Steering, 4> kSteerings = {
     {{.wish = announce::Wish::kDrain}, {.wish = announce::Wish::kMaint}, {.stop = true}, {.weight = 1}}};
 
@@ -67,6 +58,7 @@ Rogue::Rogue(Stage& stage, const std::vector<std::unique_ptr<Node>>& nodes, trus
 }
 
 void Rogue::attack() {
+  if (stage_.rng.one_in(16)) return squat();
   Mask& mask = stage_.pick(masks_);
   if (mask.name.empty()) return change_mask(mask);
   if (mask.lies_in_wait && !stage_.rng.one_in(30)) return lie_in_wait(mask);
@@ -81,6 +73,7 @@ void Rogue::attack() {
         send_sealed(mask, proxy, announce::kAnnounceQuery, announcement_of(mask, 0));
       }
       return;
+    case 15: return send_sealed(mask, any_proxy(), announce::kCallQuery, forged_call());
     case 5:
     case 6: {
       const auto [query, payload] = forbidden_query(mask);
@@ -100,6 +93,7 @@ void Rogue::vanish() {
   for (Mask& mask : masks_) {
     if (std::exchange(mask.is_bound, false)) stage_.network.unbind(mask.address);
   }
+  if (squatter_.is_bound) stage_.network.unbind(squatter_.address);
 }
 
 std::optional<Endpoint> Rogue::abandoned_address() const {
@@ -116,6 +110,23 @@ void Rogue::lie_in_wait(Mask& mask) {
     send_sealed(mask, proxy, has_victim ? announce::kProfileQuery : announce::kServersQuery, forged_profile(mask));
   }
   mask.lies_in_wait = !has_victim;
+}
+
+void Rogue::squat() {
+  Mask& mask = squatter_;
+  if (!mask.is_bound) {
+    const std::uint16_t port = port_to_claim();
+    if (port == kOwnWorkerPort) return;
+    mask = {"squatter", {rogue_host(), 8999}, true};
+    mask.credential = own_;
+    mask.run = stage_.rng.next();
+    mask.claim = {port, kRogueBackend};
+    mask.claim.generation = {static_cast<std::uint64_t>(stage_.unix_ms()), 1};
+    mask.claim.worker = stage_.rng.one_in(2) ? announce::WorkerKind::kAttached : announce::WorkerKind::kChild;
+    mask.routes = {std::string(kRogueHost)};
+    stage_.network.bind(mask.address, [this](const Packet& packet) { receive(squatter_, packet); });
+  }
+  say_hello(mask, any_proxy());
 }
 
 // ---- forgeries
@@ -153,7 +164,8 @@ trust::Credential Rogue::forged_credential() {
   return {grant, own_.secret};
 }
 
-/// No proxy can stop the rogue from claiming a port before the victim has it, so it claims only ports that are in use.
+/// No proxy can stop the rogue from claiming a port before the victim has it, so it claims only ports that a
+/// service has had. Their task may be restarting.
 std::uint16_t Rogue::port_to_claim() {
   const TaskFacts& victim = any_task();
   const bool is_known = victim.served_since[0] != kNever && victim.served_since[stage_.proxies - 1] != kNever;
@@ -172,7 +184,9 @@ void Rogue::change_claim(Mask& mask) {
   claim.further = rng.one_in(8);
   claim.has_moved = rng.one_in(4);
   claim.weight = 256;
+  claim.role.has_routes = !rng.one_in(8);
   mask.routes = {std::string(rng.one_in(4) ? stage_.pick(kRoutesToClaim) : rng.one_in(2) ? kRogueHost : kRoguePath)};
+  if (kRogueClaimsVariants && rng.one_in(4)) mask.routes = {std::string(stage_.pick(kVariantsToClaim))};
   if (rng.one_in(6)) mask.routes.options = route::Options(false, stage_.pick(kOptionsToClaim));
 }
 
@@ -216,44 +230,71 @@ std::string Rogue::forged_tags() {
 }
 
 std::string Rogue::forged_profile(Mask& mask) {
-  return announce::encoded(announce::PeerProfile{++mask.version, forged_tags(), stage_.rng.one_in(20),
-                                                 text_of(mask.address), "a forged permit", "a forged ticket"});
+  const bool is_leaving = &mask != &squatter_ && stage_.rng.one_in(20);
+  return announce::encoded(announce::PeerProfile{++mask.version, forged_tags(), is_leaving, text_of(mask.address),
+                                                 "a forged permit", "a forged ticket"});
 }
 
 std::pair<std::string_view, std::string> Rogue::forbidden_query(Mask& mask) {
-  Rng& rng = stage_.rng;
+  // This notice stands for all queries that the filter does not know.
+  if (stage_.rng.one_in(trust::kQueryNames.size())) return {"outage", std::to_string(any_task().port)};
+  const std::string_view name = stage_.pick(trust::kQueryNames);
+  return {name, forged_payload(mask, *trust::query_named(name))};
+}
+
+std::string Rogue::forged_payload(Mask& mask, trust::Query query) {
+  using trust::Query;
   const TaskFacts& victim = any_task();
-  switch (rng.below(std::uint64_t{13})) {
-    case 0: return {announce::kAnnounceQuery, announcement_of(mask, 0)};
-    case 1: {
-      const announce::PoolName backend(rng.one_in(2) ? kRogueBackend : stage_.pick(kBackendsToClaim));
-      return {announce::kDepartQuery, payload_of(announce::Departure{victim.port, backend, 1, mask.claim.generation})};
+  switch (query) {
+    case Query::kAnnounce: return announcement_of(mask, 0);
+    case Query::kDepart: {
+      const announce::PoolName backend(stage_.rng.one_in(2) ? kRogueBackend : stage_.pick(kBackendsToClaim));
+      return payload_of(announce::Departure{victim.port, backend, 1, mask.claim.generation});
     }
-    case 2: return {announce::kSteerQuery, payload_of(stage_.pick(kSteerings))};
-    case 3: return {announce::kRulesQuery, payload_of(forged_rules())};
-    case 4: {
-      const announce::SharesRequest request{
-          std::string_view("web"), forged_rules().rules[0], rng.one_in(2), 1, 0, 1, 2};
-      return {announce::kSharesQuery, payload_of(request)};
-    }
-    case 5: {
-      const std::string question = std::string(admin::kAskRemoval) + victim.route;
-      return {announce::kSharesQuery, payload_of(announce::ReportRequest{question, 1})};
-    }
-    case 6: return {announce::kRoutesQuery, payload_of(route::PageRequest{1, 0, true})};
-    case 7: {
+    case Query::kSteer: return payload_of(stage_.pick(kSteerings));
+    case Query::kRules: return payload_of(forged_rules());
+    case Query::kShares: return forged_shares_request();
+    case Query::kRoutes: return payload_of(route::PageRequest{1, 0, true});
+    case Query::kLedger: {
       const std::string line = "token " + base64url_text(as_bytes(victim.credential.grant.encoded)) + " 1800000000\n";
-      return {announce::kLedgerQuery, announce::encoded(announce::LedgerPage{line, true})};
+      return announce::encoded(announce::LedgerPage{line, true});
     }
-    case 8: {
-      const auto& [path, body] = stage_.pick(kCallsToMake);
-      return {announce::kCallQuery, announce::encoded(announce::CallRequest{1, std::string(path), std::string(body)})};
+    case Query::kCall: return forged_call();
+    case Query::kProfile: return forged_profile(mask);
+    case Query::kHello: {
+      const announce::Hello hello{victim.credential.grant.encoded, 1, mask.run};
+      return trust::seal_hello(own_, hello, victim.name, victim.gossip);
     }
-    case 9: return {announce::kProfileQuery, forged_profile(mask)};
-    case 10: return {rng.one_in(2) ? announce::kLifelineQuery : announce::kReadmitQuery, ""};
-    case 11: return {"outage", std::to_string(victim.port)};
-    default: return {rng.one_in(2) ? announce::kSolicitQuery : announce::kKnockQuery, ""};
+    case Query::kLifeline:
+    case Query::kReadmit:
+    case Query::kHaproxies:
+    case Query::kServers:
+    case Query::kSolicit:
+    case Query::kKnock: return {};
   }
+  SHOAL_UNREACHABLE();
+}
+
+std::string Rogue::forged_shares_request() {
+  Rng& rng = stage_.rng;
+  if (rng.one_in(2)) {
+    return payload_of(announce::ReportRequest{std::string(stage_.pick(kQuestionsToAsk)) + any_task().route, 1});
+  }
+  return payload_of(
+      announce::SharesRequest{std::string_view("web"), forged_rules().rules[0], rng.one_in(2), 1, 0, 1, 2});
+}
+
+std::string Rogue::forged_call() {
+  const std::uint64_t id = stage_.rng.below(std::uint64_t{stage_.judge.tasks.size() * kCallModels.size()});
+  const TaskFacts& victim = stage_.judge.tasks[id / kCallModels.size()];
+  const CallModel& model = kCallModels[id % kCallModels.size()];
+  std::string body(model.body);
+  using Blank = std::pair<std::string_view, std::string>;
+  for (const auto& [blank, value] : {Blank("TASK", victim.name), Blank("BACKEND", victim.backend),
+                                     Blank("ROUTE", victim.route.substr(0, victim.route.find(' ')))}) {
+    if (const std::size_t at = body.find(blank); at != std::string::npos) body.replace(at, blank.size(), value);
+  }
+  return announce::encoded(announce::CallRequest{id, std::string(model.path), body});
 }
 
 // ---- gossip and replays

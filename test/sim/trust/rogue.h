@@ -16,6 +16,7 @@
 #include "announce/messages.h"
 #include "route/route.h"
 #include "sim/trust/node.h"
+#include "trust/queries.h"
 #include "trust/sessions.h"
 
 namespace shoal::test::tokens {
@@ -73,10 +74,15 @@ class Rogue {
   [[nodiscard]] std::string forged_profile(Mask& mask);
   [[nodiscard]] share::RulePage forged_rules();
   [[nodiscard]] std::string announcement_of(const Mask& mask, std::uint64_t nonce);
-  /// Returns the name and the payload of a query that the token does not allow.
+  /// Returns the name and the payload of any query that exists, aimed at another service.
   [[nodiscard]] std::pair<std::string_view, std::string> forbidden_query(Mask& mask);
+  [[nodiscard]] std::string forged_payload(Mask& mask, trust::Query query);
+  [[nodiscard]] std::string forged_shares_request();
+  [[nodiscard]] std::string forged_call();
 
   void lie_in_wait(Mask& mask);
+  /// Makes one mask claim the same port for the whole run, as a task with --attach would.
+  void squat();
   void spread_rumour();
   void replay();
   void say_hello(Mask& mask, std::size_t proxy);
@@ -95,6 +101,7 @@ class Rogue {
   const std::vector<std::unique_ptr<Node>>& nodes_;
   const trust::Credential own_;
   std::array<Mask, 3> masks_;
+  Mask squatter_;
   std::uint16_t masks_made_ = 0;
 };
 

@@ -12,11 +12,12 @@ constexpr std::size_t kSidecarsMax = 16;
 Task::Task(Stage& stage, TaskFacts& facts)
     : Node(stage, facts.name, facts.gossip),
       facts_(facts),
-      announcer_({static_cast<std::uint64_t>(stage.unix_ms()), kSidecarsMax}, stage.rng.fork(), stage.now()),
+      announcer_({facts.start_id, kSidecarsMax}, stage.rng.fork(), stage.now()),
       out_(kSidecarsMax) {
   const Endpoint seed = proxy_address(stage.rng.below(std::uint64_t{stage.proxies}));
   start({.credential = facts.credential}, stage.rng.next(), next_tags(), seed);
   announcer_.describe_task(facts.port, 1, announce::WorkerKind::kChild, announce::PoolName(facts.backend));
+  announcer_.set_role(now(), {.has_routes = true}, out_);
   after(stage.rng.below(Duration(1s)), [this] { become_ready(); });
   if (stage.plant == Plant::kTasksKeepRetagging) keep_retagging();
 }

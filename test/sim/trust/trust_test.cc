@@ -23,6 +23,28 @@ TEST_CASE("the rogue speaks the protocol well enough to get what its token allow
   CHECK(served >= 5);
 }
 
+TEST_CASE("the sample requests find their services") {
+  int routed = 0;
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) routed += run(seed).sample_requests_routed;
+  CHECK(routed >= 30);
+}
+
+TEST_CASE("the outcomes alone show that a token has reached beyond its own service") {
+  for (const auto& [plant, finding] : {
+           std::pair(Plant::kProxyOnlyReports, kMisrouted),
+           std::pair(Plant::kCallsAreNotChecked, kMisrouted),
+           std::pair(Plant::kCallsAreNotChecked, kLeavesRotation),
+           std::pair(Plant::kCallsAreNotChecked, kClusterIsChanged),
+           std::pair(Plant::kPortsAreForgotten, kNotServed),
+       }) {
+    std::uint64_t seed = 1;
+    while (seed <= 100 && !run(seed, plant, Checks::kOutcomesOnly).failure.starts_with(finding)) ++seed;
+    const int number = static_cast<int>(plant);
+    CAPTURE(number);
+    CHECK(seed <= 100);
+  }
+}
+
 TEST_CASE("each planted fault is found") {
   for (const auto& [plant, finding] : {
            std::pair(Plant::kProxyOnlyReports, kExceedsToken),

@@ -35,7 +35,7 @@ trust::Credential issue(trust::Grant grant) {
 
 class World {
  public:
-  World(std::uint64_t seed, Plant plant);
+  World(std::uint64_t seed, Plant plant, Checks checks);
   [[nodiscard]] Outcome run();
 
  private:
@@ -46,6 +46,7 @@ class World {
   void renew_token(Service& service, bool expires);
   void revoke();
   void start_task(const Task* predecessor);
+  [[nodiscard]] bool keeps_port(const TaskFacts& ended) const;
   void start_proxy(Machine& machine);
   void restart_proxy(Machine& machine);
   void introduce(Node& newcomer);
@@ -60,7 +61,7 @@ class World {
   std::deque<Machine> machines_;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Task*> tasks_;
-  std::vector<Service> services_ = {{"web", "example.com"}, {"api", "example.com/api"}};
+  std::vector<Service> services_ = {{"web", "example.com"}, {"api", "example.com/api " + std::string(kTenantRoute)}};
   const trust::Credential rogues_ =
       issue({kRogueToken, trust::Grant::Kind::kTask, std::string(kRogueHost) + " " + std::string(kRoguePath),
              std::string(kRogueBackend)});
@@ -70,7 +71,8 @@ class World {
   bool gossip_is_mute_ = false;  // True if gossip reports nothing but the rogue's lies.
 };
 
-World::World(std::uint64_t seed, Plant plant) : stage_(seed, plant) {
+World::World(std::uint64_t seed, Plant plant, Checks checks) : stage_(seed, plant) {
+  stage_.judge.checks = checks;
   Rng& rng = stage_.rng;
   stage_.proxies = 1 + rng.below(std::uint64_t{kProxiesMax});
   const auto draw_ppm = [&rng](std::uint64_t most) { return static_cast<std::uint32_t>(rng.below(most)); };
@@ -149,6 +151,7 @@ void World::happen() {
     case 3:
       if (!is_healthy) return;
       task.stop();
+      if (stage_.rng.one_in(2)) stage_.network.timeline.after(8s, [this, &task] { start_task(&task); });
       return report_end(task, serf::Status::kLeft);
     case 4:
       if (!task.runs()) return;
@@ -181,12 +184,23 @@ void World::revoke() {
   proxy->revoke(grant);
 }
 
-/// A successor of a task that has ended takes over its name, and its gossip address if that is free.
+/// Returns true if the port of a task that has ended is free, and each proxy must still keep it for the task's service.
+bool World::keeps_port(const TaskFacts& ended) const {
+  const auto has_port = [&ended](const TaskFacts& task) { return task.runs && task.port == ended.port; };
+  return ended.served_since[0] != kNever && ended.served_since[stage_.proxies - 1] != kNever &&
+         ended.gossip.addr == rogue_host() &&
+         std::find(revoked_.begin(), revoked_.end(), ended.credential.grant.id) == revoked_.end() &&
+         std::none_of(stage_.judge.tasks.begin(), stage_.judge.tasks.end(), has_port);
+}
+
+/// A successor of a task that has ended takes over its name, and its gossip address if that is free. It may also be of
+/// the same service and have the same port.
 void World::start_task(const Task* predecessor) {
   Rng& rng = stage_.rng;
   const auto is_namesake = [&](const Task* task) { return task->runs() && task->name() == predecessor->name(); };
   if (predecessor != nullptr && std::any_of(tasks_.begin(), tasks_.end(), is_namesake)) return;
-  Service& service = stage_.pick(services_);
+  const bool has_fixed_port = predecessor != nullptr && keeps_port(predecessor->facts());
+  Service& service = has_fixed_port ? services_[predecessor->facts().backend == "web" ? 0 : 1] : stage_.pick(services_);
   // Only the first tasks get a token that expires. Later ones would rightly be refused.
   if (stage_.now() > Instant{} && service.credential.grant.expires_seconds != 0) renew_token(service, false);
   const auto number = static_cast<std::uint16_t>(tasks_.size());
@@ -197,12 +211,17 @@ void World::start_task(const Task* predecessor) {
       static_cast<std::uint16_t>(1 + rng.below(std::uint64_t{200})),
       service.backend,
       service.route,
-      service.credential};
+      service.credential,
+      static_cast<std::uint64_t>(stage_.unix_ms()) + number};
   const std::optional<Endpoint> abandoned = rogue_.abandoned_address();
   if (abandoned && !stage_.network.is_bound(*abandoned)) facts.gossip = *abandoned;
   if (predecessor != nullptr) {
     facts.name = predecessor->name();
     if (!stage_.network.is_bound(predecessor->address())) facts.gossip = predecessor->address();
+  }
+  if (has_fixed_port) {
+    facts.port = predecessor->facts().port;
+    facts.gossip.addr = predecessor->address().addr;
   }
   auto task = std::make_unique<Task>(stage_, stage_.judge.tasks.emplace_back(facts));
   tasks_.push_back(task.get());
@@ -285,6 +304,9 @@ void World::check_tasks(Machine& machine) {
     if (serves && !task.is_healthy) stage_.judge.fail(task.runs ? kRevocationFails : kStaysInRotation, who);
     if (!task.is_healthy) continue;
     if (!serves) stage_.judge.fail(kNotServed, who);
+    for (const ModelServer& server : machine.haproxy.live()->find_pool(kRogueBackend)->servers) {
+      if (server.serves() && server.is_at({task.gossip.addr, task.port})) stage_.judge.fail(kPortIsShared, who);
+    }
     const bool has_own_tags = std::any_of(members.slots().begin(), members.slots().end(), [&](Slot slot) {
       const serf::Member& member = members[slot];
       return member.status == serf::Status::kAlive && member.endpoint() == task.gossip &&
@@ -332,6 +354,6 @@ void World::check_rest() {
 
 }  // namespace
 
-Outcome run(std::uint64_t seed, Plant plant) { return World(seed, plant).run(); }
+Outcome run(std::uint64_t seed, Plant plant, Checks checks) { return World(seed, plant, checks).run(); }
 
 }  // namespace shoal::test::tokens

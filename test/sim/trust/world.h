@@ -22,11 +22,20 @@ enum class Plant : std::uint8_t {
   kRogueHasSecret,
   kEntropyRepeats,  // A restarted proxy draws the same random numbers as before.
   kLedgerIsNotSaved,
+  kCallsAreNotChecked,
+  kPortsAreForgotten,  // A service has a port only while its task runs.
 };
+
+/// kOutcomesOnly turns off the checks of single messages, to show that the checks of outcomes find a fault alone.
+enum class Checks : std::uint8_t { kAll, kOutcomesOnly };
 
 // Each failure begins with one of these findings.
 inline constexpr std::string_view kLeavesRotation = "a healthy task leaves rotation";
 inline constexpr std::string_view kNotServed = "a healthy task is not in rotation";
+inline constexpr std::string_view kMisrouted = "a service's requests are treated differently";
+inline constexpr std::string_view kPortIsShared = "a service's worker gets the rogue's requests";
+inline constexpr std::string_view kClusterIsChanged =
+    "the rogue changes a setting of another service or of the cluster";
 inline constexpr std::string_view kIsChanged = "a task does not have its own tags or weight";
 inline constexpr std::string_view kExceedsToken = "a proxy accepts something outside the rogue's token";
 inline constexpr std::string_view kBelievesRogue = "the rogue passes for a proxy";
@@ -39,8 +48,9 @@ struct Outcome {
   std::string failure;  // This is empty if all checks have passed.
   // True if the rogue has had a server in its own backend, which shows that proxies understand its messages.
   bool rogue_was_served = false;
+  int sample_requests_routed = 0;  // This counts the sample requests that have found their service at some proxy.
 };
 
-[[nodiscard]] Outcome run(std::uint64_t seed, Plant plant = Plant::kNone);
+[[nodiscard]] Outcome run(std::uint64_t seed, Plant plant = Plant::kNone, Checks checks = Checks::kAll);
 
 }  // namespace shoal::test::tokens
