@@ -25,8 +25,9 @@ class Rivals:
         self.shops, self.apps = (proxies[0].token(f"--route {route}") for route in (SHOP, APP))
         self.shop = serving(scene, self.proxies, "shop", self.shops, more=listening(self.port))
         self.app = attached(scene, "app", self.apps, self.port)
+        self.app.log.wait_for("worker ready", 20)
         for proxy in proxies:
-            wait_until(lambda proxy=proxy: "another" in proxy.server_row(self.app).get("reason", ""), 20, "a refusal")
+            wait_until(lambda proxy=proxy: proxy.server_row(self.app).get("reason"), 20, "the proxy to hear of `app`")
 
     def check_shop_has_the_port(self, name):
         """Checks for 2 s that the shop's worker gets its own requests, and never those of the other route."""
