@@ -112,6 +112,7 @@ _shoal() {
         '--task-backup[Get requests only while no other server can.]:value:(false true)' \
         '--task-drain-on[Signals that start a drain, besides SIGTERM and SIGINT.]:value:_files' \
         '--token-file[File with the token, instead of SHOAL_TOKEN.]:value:_files' \
+        '--trust-dir[Directory for the secret, the gossip key and the list of tokens; a task remembers its proxies there.]:value:_files' \
         '--warm-up[How long a new worker gets only as many requests as it keeps up with.]:value:_files' \
         '--weight[Server weight in HAProxy.]:value:_files' \
         '--worker[Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.]:value:_files' \
@@ -239,7 +240,7 @@ _shoal() {
         '--solicit-interval[Interval for asking unconfirmed tasks to announce again.]:value:_files' \
         '--stop-timeout[The platform'\''s time between SIGTERM and SIGKILL; shoal uses all but 2 s.]:value:_files' \
         '*--tag[Additional serf tags; role, state, shoal and wish are reserved.]:value:_files' \
-        '--trust-dir[Directory for the secret, the gossip key and the list of tokens.]:value:_files' \
+        '--trust-dir[Directory for the secret, the gossip key and the list of tokens; a task remembers its proxies there.]:value:_files' \
         '--trust-report-only[Accept tokens, but only report who would be refused without one.]:value:(false true)' \
         '--trust-revoked[Tokens to refuse, for proxies that keep no files.]:value:_files' \
         '--trust-secret-file[File with a secret on each line, instead of trust.secret.]:value:_files' \
@@ -319,7 +320,7 @@ _shoal() {
         '--solicit-interval[Interval for asking unconfirmed tasks to announce again.]:value:_files' \
         '--stop-timeout[The platform'\''s time between SIGTERM and SIGKILL; shoal uses all but 2 s.]:value:_files' \
         '*--tag[Additional serf tags; role, state, shoal and wish are reserved.]:value:_files' \
-        '--trust-dir[Directory for the secret, the gossip key and the list of tokens.]:value:_files' \
+        '--trust-dir[Directory for the secret, the gossip key and the list of tokens; a task remembers its proxies there.]:value:_files' \
         '--trust-report-only[Accept tokens, but only report who would be refused without one.]:value:(false true)' \
         '--trust-revoked[Tokens to refuse, for proxies that keep no files.]:value:_files' \
         '--trust-secret-file[File with a secret on each line, instead of trust.secret.]:value:_files' \

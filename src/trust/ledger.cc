@@ -134,4 +134,13 @@ Result<std::size_t> Ledger::load(std::string_view bytes, std::int64_t unix_secon
   return merge(text, unix_seconds) + (is_cut ? 1 : 0);
 }
 
+route::Permit permit_of(const Ledger& ledger, TokenId token) {
+  route::Permit out{token};
+  if (const Ledger::Entry* const entry = ledger.find(token)) {
+    for (std::string& route : routes_in(entry->grant)) out.routes.insert(std::move(route));
+    for (std::string& backend : backends_in(entry->grant)) out.backends.insert(std::move(backend));
+  }
+  return out;
+}
+
 }  // namespace shoal::trust

@@ -19,6 +19,7 @@
 
 #include "base/endpoint.h"
 #include "base/result.h"
+#include "route/permit.h"
 #include "trust/grant.h"
 
 namespace shoal::trust {
@@ -77,5 +78,8 @@ class Ledger {
   std::uint64_t revocations_ = 0;
   std::uint64_t proxy_changes_ = 0;
 };
+
+/// Returns what the token names, in the terms of the router. If the ledger lacks the token, the permit names nothing.
+[[nodiscard]] route::Permit permit_of(const Ledger& ledger, TokenId token);
 
 }  // namespace shoal::trust

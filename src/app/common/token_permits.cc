@@ -6,15 +6,6 @@
 
 namespace shoal::app {
 
-route::Permit permit_of(const trust::Ledger& ledger, trust::TokenId token) {
-  route::Permit out{token};
-  if (const trust::Ledger::Entry* const entry = ledger.find(token)) {
-    for (std::string& route : trust::routes_in(entry->grant)) out.routes.insert(std::move(route));
-    for (std::string& backend : trust::backends_in(entry->grant)) out.backends.insert(std::move(backend));
-  }
-  return out;
-}
-
 route::RevokedTokens revoked_tokens(const trust::Ledger& ledger, const config::Trust& settings) {
   route::RevokedTokens out;
   for (const trust::TokenId id : settings.revoked) out[id] = permit_of(ledger, id).backends;

@@ -7,8 +7,6 @@
 
 namespace shoal::app {
 
-/// If the ledger lacks the token, the permit names nothing.
-[[nodiscard]] route::Permit permit_of(const trust::Ledger& ledger, trust::TokenId token);
 /// Returns the revoked tokens that may have claimed routes.
 [[nodiscard]] route::RevokedTokens revoked_tokens(const trust::Ledger& ledger, const config::Trust& settings);
 /// Is like revoked_tokens(), but reads the ledger's file. The result is empty unless tokens are enforced.

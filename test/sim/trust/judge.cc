@@ -1,5 +1,7 @@
 #include "sim/trust/judge.h"
 
+#include "route/variant_order.h"
+
 #include <algorithm>
 #include <charconv>
 #include <utility>
@@ -40,30 +42,29 @@ constexpr auto kSampleRequests = std::to_array<SampleRequest>({
     {"example.com/api", "[x-beta:1]", "api"},
     {"example.com/api/admin", "", "api"},
     // The option `match=exact` makes a variant too, which gets the requests for "/".
-    {kRogueClaimsVariants ? "rogue.example.com/" : "rogue.example.com/page", "[host:rogue.example.com][x-tenant:acme]",
-     "api"},
+    {"rogue.example.com/", "[host:rogue.example.com][x-tenant:acme]", "api"},
 });
 
-/// Returns the number of the route's conditions on headers, or -1 if the request fails one of them.
-int conditions_met(std::string_view route, const SampleRequest& request) {
-  int count = 0;
-  for (std::string_view rest = route::header_conditions(route); !rest.empty(); ++count) {
+bool meets_conditions(std::string_view route, const SampleRequest& request) {
+  for (std::string_view rest = route::header_conditions(route); !rest.empty();) {
     const std::string_view condition = rest.substr(0, rest.find(']') + 1);
-    if (request.headers.find(condition) == std::string_view::npos) return -1;
+    if (request.headers.find(condition) == std::string_view::npos) return false;
     rest.remove_prefix(condition.size());
   }
-  return count;
+  return true;
 }
 
-/// The narrowest path wins, and then the route with the most conditions.
+/// The narrowest path wins, and then the first variant in the order of HAProxy's map.
 route::Target target_of(const route::Routes& routes, const SampleRequest& request) {
   for (const std::string& plain : route::routes_matching(request.url)) {
-    std::pair<int, route::Target> best{-1, {}};
-    for (const auto& [route, target] : routes) {
-      const int count = route::without_headers(route) == plain ? conditions_met(route, request) : -1;
-      if (count > best.first) best = {count, target};
+    route::RouteRefs rows;
+    for (const auto& row : routes) {
+      if (route::without_headers(row.first) == plain) rows.push_back(&row);
     }
-    if (best.first >= 0) return best.second;
+    if (rows.empty()) continue;
+    for (const auto* row : route::in_order_of_trial(routes, rows)) {
+      if (meets_conditions(row->first, request)) return row->second;
+    }
   }
   return {};
 }

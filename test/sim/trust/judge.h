@@ -32,8 +32,6 @@ inline constexpr std::string_view kRoguePath = "example.com/rogue";
 inline constexpr trust::TokenId kRogueToken = 0xbad;
 // The service `api` also has this variant of the rogue's route.
 inline constexpr std::string_view kTenantRoute = "rogue.example.com[x-tenant:acme]";
-// If this is true, the rogue also claims variants of its own route that overlap kTenantRoute.
-inline constexpr bool kRogueClaimsVariants = false;
 // An announcement without a backend asks for that of an honest service.
 inline constexpr std::string_view kDefaultBackend = "web";
 // Real proxies permit only this change of the gossip keys.

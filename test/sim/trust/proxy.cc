@@ -84,6 +84,7 @@ Proxy::Proxy(Stage& stage, Machine& machine, std::string name)
   sidecar_ = std::make_unique<sidecar::Sidecar>(options, sidecar::TalkOptions{}, stage.rng.fork(), now());
   out_ = std::make_unique<sidecar::SidecarOutbox>(1, options.session, sidecar::TalkOptions{});
   routes_ = std::make_unique<Routes>(stage, machine.number, sidecar_->core(), machine.route_file);
+  routes_->set_permits([this](trust::TokenId token) { return permit_of(ledger_, token); });
   sidecar_->tell_core(*out_, [this](auto& core, auto&) { core.set_route_judge(*routes_); });
   holders_ = std::make_unique<sidecar::TokenHolders>(
       sidecar_->core().registry(),

@@ -186,7 +186,7 @@ void Rogue::change_claim(Mask& mask) {
   claim.weight = 256;
   claim.role.has_routes = !rng.one_in(8);
   mask.routes = {std::string(rng.one_in(4) ? stage_.pick(kRoutesToClaim) : rng.one_in(2) ? kRogueHost : kRoguePath)};
-  if (kRogueClaimsVariants && rng.one_in(4)) mask.routes = {std::string(stage_.pick(kVariantsToClaim))};
+  if (rng.one_in(4)) mask.routes = {std::string(stage_.pick(kVariantsToClaim))};
   if (rng.one_in(6)) mask.routes.options = route::Options(false, stage_.pick(kOptionsToClaim));
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "route/router.h"
@@ -23,6 +24,7 @@ class Routes final : public sidecar::RouteJudge {
   void on_announcement(std::string_view node, Bytes payload, trust::TokenId token);
   /// Checks the sample requests, and returns the records that the core must look at again.
   [[nodiscard]] std::vector<std::uint32_t> poll();
+  void set_permits(status::RouteAdmission::PermitOf permit_of) { admission_.set_permits(std::move(permit_of)); }
   [[nodiscard]] route::Router& router() { return router_; }
 
   [[nodiscard]] bool admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) override;

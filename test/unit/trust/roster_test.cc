@@ -17,7 +17,7 @@ Identity task(TokenId token, std::uint8_t number) {
 struct HalfFull {
   HalfFull() {
     options.peers_max = 4;
-    roster.emplace(options, host, sessions);
+    roster.emplace(options, host, ledger, sessions);
     for (std::uint8_t number = 1; number <= 2; ++number) {
       Peer& peer = *roster->add(*sessions.add({}, Session(number, {}, 1, false, task(7, number))));
       roster->on_profile(peer, {1});
@@ -27,6 +27,7 @@ struct HalfFull {
 
   Options options = proxy_options();
   RecordingHost host;
+  Ledger ledger;
   Sessions sessions;
   std::optional<Roster> roster;
 };
