@@ -38,6 +38,8 @@ struct Tenure {
   Instant ended_at = kNever;  // This is kNever while a task with the token claims the endpoint.
   // These are the Claim::run of other services' attached tasks that have claimed the endpoint at the same time.
   std::vector<std::uint64_t> waiters{};
+  bool had_own_worker = false;  // True if the last task at the endpoint is known to have started its worker.
+  bool is_revoked = false;      // True if the tenure is kept only to hold back its waiters.
 };
 
 /// A SavedTenure is a Tenure as the state file has it. The file lists each endpoint's oldest tenure first.

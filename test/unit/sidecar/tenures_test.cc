@@ -101,6 +101,26 @@ TEST_CASE_FIXTURE(SharedHost, "a task with its own worker gets a free port at on
   }
 }
 
+TEST_CASE_FIXTURE(SharedHost, "a service that returns attached does not get another service's worker") {
+  SUBCASE("it has had its own worker") { end(shop); }
+  SUBCASE("it has been attached, and away for long") {
+    end(shop);
+    end(start("shop", kShop, WorkerKind::kAttached));
+    pass(kAttachedWaits);
+  }
+  const std::uint32_t blog = start("blog", kBlog, WorkerKind::kChild);
+  CHECK_FALSE(serves(start("shop", kShop, WorkerKind::kAttached)));
+  CHECK(serves(blog));
+}
+
+TEST_CASE_FIXTURE(SharedHost, "an attached task that restarts at once gets its port back from any task") {
+  end(shop);
+  end(start("shop", kShop, WorkerKind::kAttached));
+  const std::uint32_t blog = start("blog", kBlog, WorkerKind::kChild);
+  CHECK(serves(start("shop", kShop, WorkerKind::kAttached)));
+  CHECK_FALSE(serves(blog));
+}
+
 TEST_CASE_FIXTURE(SharedHost, "a task keeps its port while its worker is not ready") {
   announce::Announcement said = *(*registry)[shop].announcement;
   said.state = announce::TaskState::kUnready;
@@ -141,12 +161,16 @@ TEST_CASE_FIXTURE(SharedHost, "a sidecar without a state file prefers a task wit
   CHECK(serves(blog) == (now > Instant{} + 1h + 1min));
 }
 
-TEST_CASE_FIXTURE(SharedHost, "a revoked token keeps no port") {
+TEST_CASE_FIXTURE(SharedHost, "a revoked token keeps no port, except from the tasks that have waited for it") {
   const std::uint32_t blog = start("blog", kBlog, WorkerKind::kAttached);
-  respond(shop);
   end(shop);
   registry->endpoints().end_tenures(now, [](std::uint64_t token) { return token == kShop; });
-  CHECK(serves(blog));
+  CHECK_FALSE(serves(blog));
+  SUBCASE("the service returns with a new token") { CHECK(serves(start("shop", 9, WorkerKind::kAttached))); }
+  SUBCASE("the waiting task restarts") {
+    end(blog);
+    CHECK(serves(start("blog", kBlog, WorkerKind::kAttached)));
+  }
 }
 
 TEST_CASE_FIXTURE(SharedHost, "a token gets further records only up to half of the registry") {

@@ -125,13 +125,17 @@ def test_a_port_that_a_service_has_given_up_can_be_used_by_another(scene):
 
 
 @test(seconds=90)
-def test_a_revocation_frees_the_ports_of_the_token(scene):
+def test_a_revocation_frees_the_ports_of_the_token_for_tasks_that_start_later(scene):
     proxy, port = TokenProxy(scene), free_port()
     scene.run("server", [PYTHON, WORKER, "--name", "shop", "--bind", "reuse"], env={"SHOAL_PORT": str(port)})
     apps = proxy.token(f"--route {APP}")
     proxy.wait_serving(attached(scene, "app", apps, port))
-    shop = attached(scene, "shop", proxy.token(f"--route {SHOP}"), port)
+    shops = proxy.token(f"--route {SHOP}")
+    shop = attached(scene, "shop", shops, port)
     wait_told(shop, BELONGS)
     proxy.command("token", "revoke", apps.id)
-    proxy.wait_serving(shop, timeout=10)
+    # The proxy cannot know whose server this is.
+    hold_true(lambda: proxy.client.who(SHOP) != "shop", 2, "the waiting task stays out")
+    stop_promptly(shop)
+    proxy.wait_serving(attached(scene, "shop-2", shops, port), timeout=10)
     proxy.client.expect({SHOP: "shop"})
