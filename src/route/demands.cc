@@ -39,6 +39,16 @@ bool Demands::add(const Saved& task, std::uint64_t change) {
   if (is_chosen ? task.declaration.options.text().empty() : !task.declaration.is_protected()) return false;
   List& list = by_backend_[task.backend];
   auto known = find_demand(list, task);
+  if (known == list.end() && task.token != 0) {
+    // An older shoal has saved the task's demand without its token.
+    Saved older = task;
+    older.token = 0;
+    const auto saved = find_demand(list, older);
+    if (saved != list.end() && saved->is_restored && saved->is_idle()) {
+      saved->token = task.token;
+      known = saved;
+    }
+  }
   if (known == list.end()) {
     const auto is_idle = [](const Demand& demand) { return demand.is_idle(); };
     if (std::count_if(list.begin(), list.end(), is_idle) >= kIdleDemandsMax) {

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/words.h"
 #include "route/percent.h"
+#include "route/variant_order.h"
 
 namespace shoal::route {
 namespace {
@@ -94,7 +95,9 @@ std::string PathGuards::check_of(std::string_view route, const Target& target) c
   if (!is_confined && !differs(by_host_, host_of(route))) return {};
   const auto near = by_host_.find(host_of(route));
   std::string out = near != by_host_.end() && near->second.needs_every_path_checked ? "always:" : "odd:";
-  out.append(host_of(route)).append(":" + std::to_string(canonical_key(route).size()) + ":").append(id);
+  // The key of an exact route is one character longer. Its protection does not apply to a route that precedes it.
+  const std::size_t length = canonical_key(route).size() + (precedes_exact_route(routes_, route) ? 1 : 0);
+  out.append(host_of(route)).append(":" + std::to_string(length) + ":").append(id);
   return out.append(is_confined ? ":confined" : ":");
 }
 

@@ -233,9 +233,13 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const Task& task, co
     if (!is_own && awaits_restart(now_ms, task, owner)) return {Outcome::kWaits};
   }
   if (!knowledge_.has_peers_routes) return {Outcome::kWaits};
-  if (!is_owned && has_too_many_header_routes(route)) {
+  if (!is_owned && header_routes_beside(route).size() >= kHeaderRoutesMax) {
     return refused("exceeds the limit of " + std::to_string(kHeaderRoutesMax) +
                    " routes that differ only in their headers; remove unused ones with `shoal routes --remove`");
+  }
+  if (!is_owned && wanted.sponsor.is_unnamed && has_half_of_header_routes(route, wanted)) {
+    return refused("exceeds the limit of " + std::to_string(kHeaderRoutesMax / 2) +
+                   " variants that a token does not name; get a token that names it with its conditions");
   }
   const bool lacks_room = (!is_owned && table_.live() >= kRoutesMax) ||
                           (!table_.is_owner(wanted.backend) && table_.owners() >= kBackendsMax);
@@ -290,16 +294,26 @@ std::string Router::variant_hiding(const std::string& route, const std::string& 
   return {};
 }
 
-bool Router::has_too_many_header_routes(const std::string& route) const {
+std::vector<const Target*> Router::header_routes_beside(const std::string& route) const {
+  std::vector<const Target*> out;
   const std::string_view plain = without_headers(route);
-  if (plain.size() == route.size()) return false;
+  if (plain.size() == route.size()) return out;
   const std::string start = std::string(plain) + "[";
-  std::size_t count = 0;
   for (auto row = table_.rows().lower_bound(start); row != table_.rows().end() && row->first.starts_with(start);
        ++row) {
-    count += !row->second.entry.is_removed() && without_headers(row->first) == plain ? 1 : 0;
+    const Entry& entry = row->second.entry;
+    if (!entry.is_removed() && without_headers(row->first) == plain) out.push_back(&entry.target);
   }
-  return count >= kHeaderRoutesMax;
+  return out;
+}
+
+bool Router::has_half_of_header_routes(const std::string& route, const Target& wanted) const {
+  std::size_t count = 0;
+  for (const Target* const other : header_routes_beside(route)) {
+    const bool is_of_service = other->sponsor.token == wanted.sponsor.token || other->backend == wanted.backend;
+    count += is_of_service && other->sponsor.is_unnamed ? 1 : 0;
+  }
+  return count >= kHeaderRoutesMax / 2;
 }
 
 bool Router::may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const {

@@ -126,6 +126,9 @@ class Router {
   void set_knowledge(const Knowledge& knowledge);
   /// Takes the options of these tokens out of force. Call this after load(), and whenever the tokens change.
   void set_revoked(RevokedTokens tokens);
+  /// Call this for a token that has just been revoked. Once all tasks are known, the token becomes the sponsor of the
+  /// routes that it allows, that no task claims, and that an older shoal has recorded without a sponsor.
+  void suspect(Permit permit) { suspects_.insert_or_assign(permit.token, std::move(permit)); }
   /// Removes from the table the routes of revoked tokens that are no longer in force. Call this after any change.
   void follow_revocations(std::int64_t now_ms);
   /// Adds or updates a task, and returns the verdict on its claims. The task must be alive and allowed to join its
@@ -281,7 +284,9 @@ class Router {
   [[nodiscard]] bool may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const;
   /// Returns another backend's variant that would get all requests of an unnamed variant, or an empty string.
   [[nodiscard]] std::string variant_hiding(const std::string& route, const std::string& backend) const;
-  [[nodiscard]] bool has_too_many_header_routes(const std::string& route) const;
+  /// Returns the targets of the routes with conditions on headers that differ from `route` in nothing else.
+  [[nodiscard]] std::vector<const Target*> header_routes_beside(const std::string& route) const;
+  [[nodiscard]] bool has_half_of_header_routes(const std::string& route, const Target& wanted) const;
   /// Returns why the task may not join its backend, whatever routes it claims, or an empty string.
   [[nodiscard]] std::string objection_to_task(const Claimant& claimant) const;
   /// Returns a message if one of the granted routes needs an authentication that the proxy does not define.
@@ -359,6 +364,7 @@ class Router {
   void undo_revoked(Routes& routes, const DemandIndexes& demands) const;
   /// Closes the routes that still have a revoked sponsor, and clears all sponsors.
   void close_revoked(Routes& routes) const;
+  void assign_to_suspects();
   /// Counts a change if the backend's tasks may decide what becomes of a revoked route.
   void note_claims_changed(std::string_view backend);
 
@@ -383,6 +389,7 @@ class Router {
   };
   std::map<std::string, GivenUp> given_up_;  // A reload has given up these routes, which have yet to be removed.
   RevokedTokens revoked_;
+  std::map<std::uint64_t, Permit> suspects_;
   Names revoked_backends_;                         // These backends have a route whose sponsor is revoked.
   std::map<std::string, std::int64_t> withdrawn_;  // Holds Entry::since_ms of each revoked route that we have removed.
   std::uint64_t revocations_followed_ = 0;         // This was changes() at the last call of follow_revocations().

@@ -4,8 +4,7 @@
 //   if                                                     the route
 //   a task with a valid token claims it                    gets that task's options, and its token as the sponsor
 //   a wider route serves its requests as well without it   is removed
-//   neither holds                                          answers 503, until a task claims it or an operator removes
-//   it
+//   neither holds                                          answers 503, until it is claimed again or removed
 //
 // in_force() works that out from the table, so it holds from HAProxy's first request after a restart, and for entries
 // that arrive later from a proxy that has missed the revocation.
@@ -115,7 +114,28 @@ void Router::note_claims_changed(std::string_view backend) {
   if (revoked_backends_.contains(backend)) ++rule_changes_;
 }
 
+void Router::assign_to_suspects() {
+  std::vector<std::pair<std::string, Entry>> assigned;
+  for (const auto& [route, row] : table_.rows()) {
+    const Target& target = row.entry.target;
+    if (target.sponsor.token != 0 || row.entry.is_removed() || is_maintenance_key(route)) continue;
+    for (const auto& [token, permit] : suspects_) {
+      const bool is_named = permit.routes.contains(route);
+      if (!permit.backends.contains(target.backend) || !(is_named || permit.routes.contains(without_conditions(route))))
+        continue;
+      if (valid_claim_of(route, target.backend) != nullptr) break;
+      Entry& entry = assigned.emplace_back(route, row.entry).second;
+      entry.target.sponsor = {token, !is_named};
+      entry.version = row.entry.next_version();
+      break;
+    }
+  }
+  for (const auto& [route, entry] : assigned) table_.put(route, entry);
+  suspects_.clear();
+}
+
 void Router::follow_revocations(std::int64_t now_ms) {
+  if (!suspects_.empty() && knowledge_.has_all_tasks && knowledge_.has_peers_routes) assign_to_suspects();
   if (revoked_.empty() || std::exchange(revocations_followed_, changes()) == changes()) return;
   revoked_backends_.clear();
   std::vector<std::string> revoked;

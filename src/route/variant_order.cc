@@ -37,6 +37,19 @@ bool narrows_variant(std::string_view route, std::string_view other) {
                      [&has](const std::string& one) { return std::find(has.begin(), has.end(), one) != has.end(); });
 }
 
+bool precedes_exact_route(const Routes& routes, std::string_view route) {
+  const auto row = is_exact(route) || header_conditions(route).empty() ? routes.end() : routes.find(route);
+  if (row == routes.end()) return false;
+  bool precedes = false;
+  for (const char* const slash : {"", "/"}) {
+    const auto exact = routes.find(std::string(without_conditions(route)).append(slash).append(kExactMark));
+    if (exact == routes.end()) continue;
+    if (exact->second.backend == row->second.backend) return false;
+    precedes = precedes || gives_way(*exact, *row);
+  }
+  return precedes;
+}
+
 RouteRefs header_variants_of(const Routes& routes, std::string_view place) {
   RouteRefs out;
   const std::string start = std::string(place) + "[";

@@ -22,6 +22,9 @@ using RouteRefs = std::vector<const Routes::value_type*>;
 /// path, and are all exact or all not. The result also has the routes that are not exact but rank above an exact one.
 [[nodiscard]] RouteRefs in_order_of_trial(const Routes& routes, RouteRefs rows);
 
+/// Returns true if the route has conditions on headers, and is tried before another backend's exact route for its path.
+[[nodiscard]] bool precedes_exact_route(const Routes& routes, std::string_view route);
+
 /// Returns true if `other` is another variant of the same route, and matches every request that `route` matches.
 [[nodiscard]] bool narrows_variant(std::string_view route, std::string_view other);
 

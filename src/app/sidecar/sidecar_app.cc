@@ -703,9 +703,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   ReloadHints reload_hints_;
   reactor::ConnectProbes probes_;
   reactor::HangUps lifelines_;
-  std::unique_ptr<SilenceMonitor> silence_;          // From `start` on.
-  std::unique_ptr<HangProbes> hangs_;                // From `start` on.
-  std::unique_ptr<FailureNotifier> failures_;        // From `start` until the end of the stop.
+  std::unique_ptr<SilenceMonitor> silence_;    // From `start` on.
+  std::unique_ptr<HangProbes> hangs_;          // From `start` on.
+  std::unique_ptr<FailureNotifier> failures_;  // From `start` until the end of the stop.
   std::optional<std::uint64_t> revocations_seen_;
   std::unique_ptr<sidecar::TokenHolders> holders_;   // From `start` on, if tokens are checked.
   std::unique_ptr<TokenFollower> tokens_;            // From `start` until the end of the stop, if they are enforced.

@@ -16,11 +16,19 @@ TokenFollower::TokenFollower(reactor::Loop& loop, const config::Config& config, 
 
 void TokenFollower::poll() {
   const bool has_news = std::exchange(revocations_seen_, ledger_.revocations()) != ledger_.revocations();
-  if (has_news && routing_ != nullptr) routing_->router().set_revoked(revoked_tokens(ledger_, config_.trust));
+  if (has_news && routing_ != nullptr) tell_router();
   // A HAProxy's servers are known only once its table has been read.
   std::size_t tables = 0;
   for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) tables += core_.instance(proxy).has_read() ? 1 : 0;
   if (std::exchange(tables_seen_, tables) < tables || has_news) cut_off_revoked();
+}
+
+void TokenFollower::tell_router() {
+  routing_->router().set_revoked(revoked_tokens(ledger_, config_.trust));
+  // A token that was replaced long ago says nothing about the routes that its successor has set up.
+  for (const auto& [id, entry] : ledger_.entries()) {
+    if (entry.revoked_seconds >= started_seconds_) routing_->router().suspect(permit_of(ledger_, id));
+  }
 }
 
 void TokenFollower::cut_off_revoked() {

@@ -11,6 +11,7 @@
 #include "app/gossip/trust_driver.h"
 #include "app/proxy/haproxy/revoked_sessions.h"
 #include "app/proxy/routing.h"
+#include "reactor/system.h"
 #include "sidecar/core.h"
 
 namespace shoal::app {
@@ -28,6 +29,7 @@ class TokenFollower {
   void poll();
 
  private:
+  void tell_router();
   void cut_off_revoked();
 
   const config::Config& config_;
@@ -35,6 +37,7 @@ class TokenFollower {
   const sidecar::Core& core_;
   Routing* const routing_;
   CutOff cut_off_;
+  const std::int64_t started_seconds_ = reactor::wall_clock_ms() / 1000;
   std::unique_ptr<RevokedSessions> sessions_;  // This is null except in `shoal proxy`.
   std::optional<std::uint64_t> revocations_seen_;
   std::size_t tables_seen_ = 0;  // This many HAProxies' tables had been read at the last poll().

@@ -104,6 +104,34 @@ TEST_CASE_FIXTURE(Proxy, "A route gets the options of its valid tasks at the rev
   CHECK(router.table().find("a.test")->target.sponsor.token == kGood);
 }
 
+TEST_CASE("A revocation undoes a variant that an older shoal has recorded without its token") {
+  for (const bool is_running : {true, false}) {
+    Proxy older;
+    older.start(1, task_of({}, "web", "a.test"));
+    older.start(2, task_of({}, "web", "a.test[host:a.test]", "allow=10.9.9.9/32"));
+    older.start(3, task_of({}, "other", "a.test[x:1]"));
+    Proxy proxy;
+    proxy.restart_from(older);
+    proxy.router.set_revoked({});
+    proxy.start(1, web(kGood, "a.test"));
+    if (is_running) proxy.start(2, web(kLeaked, "a.test[host:a.test]", "allow=10.9.9.9/32"));
+    proxy.router.suspect(shop_permit);
+    proxy.revoke();
+    if (!is_running) {
+      proxy.router.set_knowledge({true, true});
+      proxy.settle();
+    }
+    CHECK(proxy.routes() == "a.test>web() a.test[x:1]>other() ");
+  }
+}
+
+TEST_CASE_FIXTURE(Proxy, "A token's unnamed variants leave half of the room to others") {
+  std::string variants;
+  for (std::size_t i = 0; i < kHeaderRoutesMax; ++i) variants += " a.test[x:" + std::to_string(i) + "]";
+  CHECK(start(1, web(kLeaked, variants.substr(1))).granted.size() == kHeaderRoutesMax / 2);
+  CHECK(start(2, task_of(acme_permit, "acme", "a.test[x-tenant:acme]")).granted.size() == 1);
+}
+
 TEST_CASE_FIXTURE(Proxy, "A revocation neither opens a route nor passes it to another service") {
   start(1, web(kGood, "a.test"));
   start(2, web(kLeaked, "a.test/admin", "1.auth=staff"));

@@ -173,7 +173,8 @@ def check_variants_leave_acme_alone(scene, is_acme_first):
         proxy.wait_serving(acme.start())
     narrow, same = (token_task(scene, f"shop-{name}", token, **claiming(route, backend=SHOP))
                     for name, route in (("narrow", f"{ACME}[host:{SHOP}]"), ("same", ACME)))
-    serving(scene, proxy, "shop-all", token, **claiming(f"{SHOP}[host:{SHOP}]", f"{SHOP}/[exact]", backend=SHOP))
+    serving(scene, proxy, "shop-all", token, **claiming(f"{SHOP}[host:{SHOP}]", f"{SHOP}/[exact]", backend=SHOP,
+                                                        options=[f"{SHOP}/[exact] allow=127.0.0.0/8"]))
     if not is_acme_first:
         proxy.wait_serving(narrow, same)
         proxy.wait_serving(acme.start())
