@@ -210,7 +210,7 @@ class Loader {
     const bool has_stray_token = is_command ? value.words[0].starts_with(kTokenPrefix) && has_token(value.words[0])
                                             : std::any_of(value.words.begin(), value.words.end(), has_token);
     const std::string wrong = has_stray_token && !setting.secret && !setting.holds_variables
-                                  ? "is a token; put the token into SHOAL_TOKEN, or into the file that --token-file names"
+                                  ? "is a token; put it into SHOAL_TOKEN, or into the file that --token-file names"
                                   : setting.apply(setting, value.words, {out_.config});
     if (!wrong.empty()) error(value, wrong);
     out_.values.push_back(std::move(value));

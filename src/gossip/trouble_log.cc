@@ -15,8 +15,9 @@ constexpr Duration kForeignPause = 10min;
 /// Returns what the operator should check when gossip is refused for this reason.
 std::string_view hint_at(swim::Refusal why, const config::Trust& trust) {
   if (trust.is_on() && (why == swim::Refusal::kNotEncrypted || why == swim::Refusal::kBadKey)) {
-    return "the peer lacks this cluster's gossip key: give a task a new token in SHOAL_TOKEN, and a proxy this one's "
-           "secret and key";
+    return "the peer lacks this cluster's gossip key, as it should if its token is revoked; otherwise give a task a "
+           "new "
+           "token in SHOAL_TOKEN, and a proxy this one's secret and key";
   }
   if (why == swim::Refusal::kEncrypted) {
     return "the peer encrypts and this node has no key: set gossip.key or gossip.keyring_file";

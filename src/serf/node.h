@@ -17,6 +17,7 @@
 #include <span>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "serf/coordinates.h"
 #include "serf/keyring_file.h"

@@ -50,6 +50,8 @@ History History::from_file(std::string_view bytes) {
       const auto epoch = take_number<std::uint32_t>(line);
       const auto digest = take_number<std::uint32_t>(line);
       if (epoch && digest) out.keys = {*epoch, *digest};
+    } else if (kind == "revocations") {
+      out.has_revocations = true;
     } else if (const std::optional<TokenId> id = parse_id(take_word(line)); kind == "seeds" && id) {
       while (const auto digest = take_number<std::uint32_t>(line)) out.seeds[*id].push_back(*digest);
     }
@@ -61,6 +63,7 @@ std::string History::file_text() const {
   std::string out = "# shoal history 1\n";
   for (const std::uint64_t digest : secrets) out.append("secret ").append(std::to_string(digest)).append("\n");
   if (keys) out += "keys " + std::to_string(keys->epoch) + " " + std::to_string(keys->digest) + "\n";
+  if (has_revocations) out += "revocations\n";
   for (const auto& [id, digests] : seeds) {
     out.append("seeds ").append(id_text(id));
     for (const std::uint32_t digest : digests) out.append(" ").append(std::to_string(digest));

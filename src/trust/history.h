@@ -4,6 +4,7 @@
 //   # shoal history 1
 //   secret 8103942177265110413          one line for each secret of the last start
 //   keys 3 2871150462                   the epoch and the digest of the gossip keys, if there were any
+//   revocations                         this line says that the file `tokens` has had a revoked token
 //   seeds 3f9a1c07b2e4 17761 40233985   a token whose seeds are all proxies' addresses, with the digest of each
 #pragma once
 
@@ -31,6 +32,7 @@ struct History {
 
   std::set<std::uint64_t> secrets{};
   std::optional<announce::KeysMark> keys{};
+  bool has_revocations = false;
   std::map<TokenId, SeedDigests> seeds{};
 
   /// Skips the lines that it cannot read, because a proxy can serve without them.

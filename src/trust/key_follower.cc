@@ -222,12 +222,15 @@ std::uint32_t KeyFollower::revocations() const {
                                                   [](const auto& row) { return row.second.revoked_seconds != 0; }));
 }
 
+bool KeyFollower::has_ledger_of_live_proxy() const {
+  const std::vector<const Peer*> live = live_proxies();
+  return std::any_of(live.begin(), live.end(), [](const Peer* peer) { return peer->has_sent_ledger; });
+}
+
 /// A proxy that has fetched new keys must not pass them on before it knows the revocations that have led to them.
 bool KeyFollower::may_lack_revocations(Instant now) {
   if (now >= awaits_revocations_until_) return false;
-  const std::vector<const Peer*> live = live_proxies();
-  const bool has_ledger = std::any_of(live.begin(), live.end(), [](const Peer* peer) { return peer->has_sent_ledger; });
-  if (has_ledger && revocations() >= awaited_revocations_) awaits_revocations_until_ = now;
+  if (has_ledger_of_live_proxy() && revocations() >= awaited_revocations_) awaits_revocations_until_ = now;
   return now < awaits_revocations_until_;
 }
 

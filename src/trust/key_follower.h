@@ -71,6 +71,8 @@ class KeyFollower {
   [[nodiscard]] ClusterKeys memory() const;
   /// Returns why a proxy has refused to give its keys, or an empty string.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
+  [[nodiscard]] std::uint32_t revocations() const;
+  [[nodiscard]] bool has_ledger_of_live_proxy() const;
 
  private:
   struct Source {
@@ -85,7 +87,6 @@ class KeyFollower {
   [[nodiscard]] std::vector<const Peer*> live_proxies() const;
   [[nodiscard]] bool has_session_with(const Endpoint& address) const;
   [[nodiscard]] std::uint32_t highest_epoch() const;
-  [[nodiscard]] std::uint32_t revocations() const;
   [[nodiscard]] bool may_lack_revocations(Instant now);
   Source& source_at(Instant now, const Endpoint& address);
   void remember(const Endpoint& proxy);

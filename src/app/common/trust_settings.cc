@@ -180,7 +180,7 @@ void TrustSettings::read_secrets(const Loaded& loaded) {
   imply("gossip.key", {base64_text(as_bytes(trust::gossip_key_of(as_text(secrets_.back()))))}, {});
 }
 
-/// Refuses a start with which the proxy would turn away the tokens that it has served before.
+/// Refuses a start with which the proxy would turn away the tokens that it has served before, or admit revoked ones.
 void TrustSettings::check_secrets(const config::Trust& settings) {
   const std::string fix =
       "give the secret that the tokens were made with, or remove " + settings.dir + " to give up all tokens";
@@ -189,6 +189,13 @@ void TrustSettings::check_secrets(const config::Trust& settings) {
     if (!is_there(ledger_path(settings)) && !is_there(keyring_path(settings)) && history.secrets.empty()) return;
     return errors_.push_back(
         {{}, "trust.secret", "trust.secret is not set, and " + secret_path(settings) + " does not exist; " + fix});
+  }
+  if (history.has_revocations && !is_there(ledger_path(settings))) {
+    return errors_.push_back({{},
+                              "trust.dir",
+                              ledger_path(settings) + " does not exist, so revoked tokens would work again; restore " +
+                                  "it or copy it from another proxy, or remove " + history_path(settings) +
+                                  " and revoke those tokens again"});
   }
   const Result<Secrets> secrets = secrets_.empty() ? secrets_in_file(secret_path(settings)) : secrets_;
   if (!secrets.ok() || !history.has_only_other_secrets(as_roots(secrets.value())) || !lists_valid_token(settings))
@@ -244,8 +251,7 @@ void refuse_forgotten_requirement(Loaded& loaded) {
                            "trust.require_token",
                            std::string("trust.require_token is not set, but this ") +
                                (config.proxy.is_on ? "proxy" : "sidecar") + " has required tokens before, as " + mark +
-                               " shows; add "
-                               "--require-token, or --require-token=false to trust any member"});
+                               " shows; add --require-token, or --require-token=false to trust any member"});
 }
 
 std::string objection_of_token(const config::Config& config) {

@@ -81,7 +81,9 @@ void KeyChange::poll() {
   tally->count(runner_.node().name(), own_error_);
   for (const std::string_view name : followed) tally->count(name, "");
   for (const std::string_view name : behind) {
-    tally->count(name, "it has not fetched the keys; check that it reaches the proxies' gossip ports by TCP");
+    tally->count(name,
+                 "it has not fetched the keys; repeat the command, and if that fails too, check that it "
+                 "reaches the proxies' gossip ports by TCP");
   }
   for (const std::string_view name : left_out) {
     tally->count(name,

@@ -67,10 +67,8 @@ KeyKeeper::KeyKeeper(reactor::Loop& loop, const config::Config& config, Log& log
         [this](std::string_view request, const IpAddress& from) { return answer(request, from); });
   } else {
     follower_.recall(config.trust.remembered_proxies);
-    std::vector<std::string> seeds;
-    for (const config::Seed& seed : config.gossip.join) {
-      seeds.emplace_back(seed.kind == config::Seed::Kind::kAddress ? to_text(seed.address).view() : "");
-    }
+    const Result<trust::Token> token = trust::parse_token(config.trust.token);
+    const std::vector<std::string> seeds = token.ok() ? token.value().way.seeds : std::vector<std::string>();
     trust.drive([&seeds](trust::Guard& guard, Instant) { guard.set_seeds(trust::digests_of_seeds(seeds)); });
   }
   trust.set_on_settled([this] { on_guard_settled(); });
@@ -93,7 +91,13 @@ std::uint32_t KeyKeeper::epoch_at_start() const {
 
 void KeyKeeper::on_guard_settled() {
   const std::uint64_t state = follower_.state_of_proxies();
-  if (std::exchange(state_of_proxies_, state) != state || trust_.guard().has_seed_reports()) timer_.at(loop_.now());
+  const std::uint64_t revocations = trust_.ledger().revocations();
+  const bool has_revocation = std::exchange(revocations_seen_, revocations) != revocations;
+  if (has_revocation) history_.has_revocations = follower_.revocations() > 0;
+  if (is_proxy() && !has_had_ledger_) has_had_ledger_ = follower_.has_ledger_of_live_proxy();
+  if (std::exchange(state_of_proxies_, state) != state || has_revocation || trust_.guard().has_seed_reports()) {
+    timer_.at(loop_.now());
+  }
 }
 
 void KeyKeeper::advance() {
@@ -127,7 +131,10 @@ bool KeyKeeper::on_join(const serf::JoinEvent& join) {
 
 void KeyKeeper::on_wrong_key(const serf::ForeignEvent& event) {
   wrong_keys_.hold(loop_.now(), event);
-  timer_.at(earlier(timer_.deadline(), wrong_keys_.next_deadline()));
+  // The sender may be a proxy that this task has known before its restart, and that none of its seeds leads to.
+  const bool may_be_proxy = !is_proxy() && !trust_.guard().has_live_proxy();
+  if (may_be_proxy) follower_.on_wrong_key(loop_.now(), event.from);
+  timer_.at(may_be_proxy ? loop_.now() : earlier(timer_.deadline(), wrong_keys_.next_deadline()));
 }
 
 std::string KeyKeeper::answer(std::string_view request, const IpAddress& from) {
@@ -189,6 +196,14 @@ void KeyKeeper::find_trouble(std::vector<admin::Finding>& out) const {
     out.push_back({"gossip.key", "this proxy gossips with the key of the other proxies instead",
                    "the cluster changes to gossip.key if all proxies restart at once",
                    "set gossip.key to the key that `shoal keys list` shows, and change keys only with `shoal keys`"});
+  }
+  const std::vector<Endpoint>& known = trust_.ledger().proxies();
+  if (!has_had_ledger_ && !known.empty() && !trust_.guard().is_catching_up(loop_.now())) {
+    out.push_back({"the proxy at " + std::string(to_text(known.back()).view()),
+                   "this proxy has known it, but has heard from no other proxy since its own start",
+                   "a token that was revoked while this proxy was away works here, and so does the old gossip key",
+                   "start that proxy; if it is gone for good, check `shoal token list` and `shoal keys list`"});
+    out.back().is_about_phrase = true;
   }
   if (is_proxy()) return trust_.report().add_seed_findings(history_.seeds, out);
   if (follower_.refusal().empty()) return;

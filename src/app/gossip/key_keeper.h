@@ -62,8 +62,10 @@ class KeyKeeper {
   trust::KeyFollower follower_;
   gossip::WrongKeyReports wrong_keys_;
   std::uint64_t state_of_proxies_ = 0;
+  std::uint64_t revocations_seen_ = 0;
   std::optional<std::uint64_t> saved_hash_;
-  bool has_given_way_ = false;  // True if this process could join only with a proxy's keys.
+  bool has_had_ledger_ = false;  // True if another proxy has sent its tokens since this process has started.
+  bool has_given_way_ = false;   // True if this process could join only with a proxy's keys.
   KeyCourier courier_;
   MemoryFile file_;
   reactor::Timer timer_;

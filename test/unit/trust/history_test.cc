@@ -5,7 +5,7 @@
 namespace shoal::trust::history_test {
 
 TEST_CASE("A history is read as it was written, and a file that is cut off has no wrong line") {
-  History history{.keys = announce::KeysMark{3, 123456}, .seeds = {{0xabc, {17, 42}}}};
+  History history{.keys = announce::KeysMark{3, 123456}, .has_revocations = true, .seeds = {{0xabc, {17, 42}}}};
   history.set_secrets({"one", "two"});
   const std::string text = history.file_text();
   CHECK(History::from_file(text).file_text() == text);

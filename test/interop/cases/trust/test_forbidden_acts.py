@@ -572,8 +572,9 @@ def test_a_tasks_token_allows_no_message_about_another_service(scene):
     cluster.proxy.client.expect({OWN: "blog-2"})
 
     agent = scene.agent("stock", join=[cluster.proxy.gossip], key=cluster.key_text, tags={"role": "task"})
-    answer = agent.query("announce", announce(cluster.own_port, BLOG),
-                         tags={"role": "sidecar"}, timeout="1s")
+    # Gossip may lose a query, or deliver it late.
+    answer = wait_until(lambda: agent.query("announce", announce(cluster.own_port, BLOG), tags={"role": "sidecar"},
+                                            timeout="1s"), 30, "an answer to the stock agent")
     check(b"requires a token" in answer.get("proxy", b""), f"a stock agent's announcement is answered with {answer}")
     check(cluster.proxy.status_of("stock") == agent.status_of("proxy") == "alive", "a stock agent is no member")
     check(not cluster.proxy.server_row(agent), "a stock agent has a server")

@@ -45,6 +45,13 @@ def disk(scene, name):
 NO_DISK = {"trust": {"dir": "/proc/no-disk"}}
 
 
+def own_warnings(task, proxies):
+    """Leaves out the reports of a stranger's gossip. An intruder goes on probing the addresses that it has known."""
+    events = [json.loads(line) for line in task.log.text().splitlines() if '"level":"warn"' in line]
+    senders = [None, *(proxy.gossip for proxy in proxies)]
+    return [event for event in events if event.get("from") in senders]
+
+
 def token_findings(proxy):
     return [finding for finding in doctor.of(proxy) if "its seeds" in finding["seen"]]
 
@@ -60,8 +67,9 @@ def test_a_token_outlives_the_proxy_that_has_made_it(scene):
     second.wait_serving(web)
     wait_acquainted(first, second)
     fresh = first.token(f"--route {APP}")
+    later = first.token("--operator")
+    Commands(SHOAL_TOKEN=later.text, XDG_CACHE_HOME=scene.path("pipeline")).run(f"servers --join {first.gossip}")
     warned = " ".join(finding["about"] for finding in token_findings(first))
-    check(token.id in warned and operator.id in warned and fresh.id not in warned, f"doctor warns of {warned}")
     pipeline = Commands(SHOAL_TOKEN=operator.text, XDG_CACHE_HOME=scene.path("pipeline"))
     pipeline.run(f"servers --join {first.gossip}", says=["web-1"])
 
@@ -70,6 +78,7 @@ def test_a_token_outlives_the_proxy_that_has_made_it(scene):
     serving(scene, second, "web-2", token, more=disk(scene, "web"))
     pipeline.run(f"servers --join {first.gossip}", says=["web-2"])
     serving(scene, second, "web-3", fresh, more=NO_DISK)
+    check([one.id in warned for one in (token, operator, fresh, later)] == [True, True, False, False], warned)
     wait_until(lambda: any("no proxy" in finding["seen"] and token.id in finding["about"]
                            for finding in token_findings(second)), 30, "the warning of the survivor")
 
@@ -107,7 +116,7 @@ def test_the_steps_after_a_break_in_lock_the_intruder_out_and_lose_no_request(sc
         successor = serving(scene, proxies, f"shop-{number}", good, more=NO_DISK)
         stop_promptly(shop)
         shop = successor
-    hold_true(lambda: '"level":"warn"' not in shop.log.text(), 4, "the task logs no warning")
+    hold_true(lambda: not own_warnings(shop, proxies), 4, "the task logs no warning")
     Commands(SHOAL_TOKEN=operator.text).run(f"servers --join {second.gossip}", says=["shop-3"])
     Commands(SHOAL_TRUST_SECRET=SECRET).run(f"token list --join {second.gossip}", says=[renewed.id])
     load.finish()
@@ -159,6 +168,39 @@ def test_a_proxy_serves_its_tokens_or_says_why_not_whatever_files_it_has_lost(sc
         stop_promptly(serving(scene, proxy, f"web-{number}", token, more=NO_DISK))
         check("history" in lost or old_key not in own_keys(proxy), f"without {lost}, the old key is back")
         check(proxy.stop() == 0, "the proxy's exit code")
+
+
+@test(seconds=120)
+def test_a_proxy_that_may_lack_a_revocation_refuses_to_start_or_says_so(scene):
+    first, second = two_proxies(scene)
+    leaked = first.token(f"--route {APP}")
+    check(second.stop() == 0, "the second proxy's exit code")
+    first.command("token", "revoke", leaked.id)
+    check(first.stop() == 0, "the first proxy's exit code")
+    doctor.wait_for(second.start(), "has heard from no other proxy")
+    ledger = pathlib.Path(first.dir, "trust", "tokens")
+    ledger.rename(scene.path("tokens"))
+    first.start(wait=False)
+    check(first.wait(20) != 0, "the proxy has started without its revocations")
+    first.log.wait_for("revoked tokens would work again", 5)
+    shutil.copy(scene.path("tokens"), ledger)
+    first.start()
+    wait_until(lambda: not any("no other proxy" in one["seen"] for one in doctor.of(second)), 30, "the warning's end")
+    wait_told(token_task(scene, "intruder", leaked), "is revoked")
+
+
+@test(seconds=120)
+def test_a_task_without_a_disk_or_a_seed_fetches_the_key_from_a_proxy_that_calls_it(scene):
+    first = TokenProxy(scene, "first", secret=SECRET)
+    web = serving(scene, first, "web", first.token(f"--route {APP}"), more=NO_DISK)
+    second = TokenProxy(scene, "second", [first], SECRET)
+    second.wait_serving(web)
+    wait_acquainted(first, second)
+    change_key(second)
+    first.kill()
+    web.kill()
+    mark = web.log.mark()
+    web.start().log.wait_for("the proxy sends requests", 40, mark)
 
 
 @test(seconds=120)

@@ -81,7 +81,7 @@ def test_no_error_shows_a_token_that_is_given_in_a_wrong_place(scene):
                               stdin=subprocess.DEVNULL, env=Commands().env)
         said = done.stdout + done.stderr
         check(not any(piece in said for piece in pieces), f"{[word[:20] for word in words]} shows the token: {said}")
-    Commands().run(f"task --node {token} -- true", 78, ["is a token; put the token into SHOAL_TOKEN"])
+    Commands().run(f"task --node {token} -- true", 78, ["is a token; put it into SHOAL_TOKEN"])
 
 
 @test(seconds=120)

@@ -99,7 +99,8 @@ def token_task(scene, name, token, more=None, worker=(), start=True):
     log = scene.path(f"{name}.worker")
     command = [PYTHON, WORKER, "--name", name, "--log", log, *map(str, worker)]
     settings = merged({"role": "task", "node": {"name": name}, "worker": {"command": command}}, more)
-    task = Shoal(scene, name, settings, {"SHOAL_TOKEN": token.text} if token else None)
+    env = {"SHOAL_TOKEN": token.text, "XDG_CACHE_HOME": scene.path(f"{name}.cache")} if token else None
+    task = Shoal(scene, name, settings, env)
     task.worker = Worker(log)
     return task.start() if start else task
 
