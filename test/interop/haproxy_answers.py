@@ -333,8 +333,10 @@ def play(scene):
     def has_address(server, address):
         return f" {server} {address} " in session.ask("show servers state")
 
-    def in_flight(number):
-        return session.ask("show stat web 4 77").split("\n")[1].split(",")[4] == str(number)
+    def is_idle():
+        """HAProxy counts the end of a request a moment before it releases the request's connection."""
+        row = dict(zip(*(line.split(",") for line in session.ask("show stat web 4 77").split("\n")[:2])))
+        return row["scur"] == row["used_conn_cur"] == "0"
 
     lines = []
     for step in STEPS:
@@ -349,7 +351,7 @@ def play(scene):
         elif step == "! answer":
             backend.let_go.set()
             check(client.recv(65536), "the request was not answered")
-            wait_until(lambda: in_flight(0), 5, "the request's end")
+            wait_until(is_idle, 5, "the request's end")
             lines.append(step)
         elif step.startswith("! quiet"):
             client.close()
