@@ -147,7 +147,8 @@ def test_the_copies_serve_on_if_acme_dir_is_deleted_while_no_order_succeeds(scen
     serial, client = proxy.wait_certificate(), proxy.secure
     proxy.pebble.stop()
     delete(proxy.acme_dir)
-    wait_until((proxy.acme_dir / "certificates").exists, 30, "the next order to create the directory")
+    # The proxy pauses for about 30 s if the deletion has made a write fail.
+    wait_until((proxy.acme_dir / "certificates").exists, 60, "the next order to create the directory")
     hold_true(lambda: client.serial(APP) == serial, 10, "the old certificate", every=0.5)
     proxy.restart()
     client.wait_certificate(APP)
