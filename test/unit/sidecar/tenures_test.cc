@@ -153,12 +153,15 @@ TEST_CASE_FIXTURE(SharedHost, "a sidecar without a state file prefers a task wit
   registry.emplace(options);
   registry->endpoints().on_start(now);
   const std::uint32_t blog = start("blog", kBlog, WorkerKind::kAttached);
-  SUBCASE("the task comes soon") { CHECK(serves(start("shop", kShop, WorkerKind::kChild)) != serves(blog)); }
+  SUBCASE("the task comes soon") {
+    CHECK(serves(start("shop", kShop, WorkerKind::kChild)));
+    CHECK_FALSE(serves(blog));
+  }
   SUBCASE("the task comes later") {
     pass(1min);
     CHECK_FALSE(serves(start("shop", kShop, WorkerKind::kChild)));
+    CHECK(serves(blog));
   }
-  CHECK(serves(blog) == (now > Instant{} + 1h + 1min));
 }
 
 TEST_CASE_FIXTURE(SharedHost, "a revoked token keeps no port, except from the tasks that have waited for it") {
