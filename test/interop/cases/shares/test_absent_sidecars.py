@@ -304,7 +304,7 @@ def test_proxies_with_tokens_know_of_an_absent_proxy_after_a_restart(scene):
     wait_for_doctor(first, FIX)
     third = TokenProxy(scene, "third", [first], SECRET)
     wait_acquainted(first, third)
-    third.wait_status("web-1", "alive", 20)
+    third.wait_serving(task)
     run(third, "renew web-1", 1, [FIX])
     run(task, "force-leave second", 1, ["operator's token"])
     pipeline.run("force-leave second")
