@@ -16,8 +16,7 @@ constexpr Duration kForeignPause = 10min;
 std::string_view hint_at(swim::Refusal why, const config::Trust& trust) {
   if (trust.is_on() && (why == swim::Refusal::kNotEncrypted || why == swim::Refusal::kBadKey)) {
     return "the peer lacks this cluster's gossip key, as it should if its token is revoked; otherwise give a task a "
-           "new "
-           "token in SHOAL_TOKEN, and a proxy this one's secret and key";
+           "new token in SHOAL_TOKEN, and a proxy this one's secret and key";
   }
   if (why == swim::Refusal::kEncrypted) {
     return "the peer encrypts and this node has no key: set gossip.key or gossip.keyring_file";

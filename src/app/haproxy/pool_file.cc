@@ -43,10 +43,11 @@ sidecar::LastPool PoolFile::open(const std::string& path, std::size_t servers_ma
   }
   const std::int64_t age_ms = reactor::wall_clock_ms() - pool->written_ms;
   if (age_ms < 0 || age_ms > std::chrono::duration_cast<std::chrono::milliseconds>(kAgeMost).count()) {
-    log_.info("the last pool is too old, or of the future, and is not used", {{"file", path_},
-                                                                              {"age_ms", age_ms},
-                                                                              {"reason", "stale state file ignored"},
-                                                                              {"rules_kept", pool->rules.size()}});
+    log_.info("the last pool is too old, or of the future, and is not used",
+              {{"file", path_},
+               {"age_ms", age_ms},
+               {"reason", "stale state file ignored"},
+               {"rules_kept", pool->rules.size()}});
     // Addresses change hands, but a rule is the operator's intent and does not expire.
     return {.servers = {}, .rules = std::move(pool->rules), .tags = {}};
   }

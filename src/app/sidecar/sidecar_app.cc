@@ -115,9 +115,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
             [this] { tell_core([](auto& core, Instant now, auto& out) { core.recheck(now, out); }); }),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
-                 [](const announce::Steering&) {
-                   return Error{0, "this is a sidecar"};
-                 }),
+                 [](const announce::Steering&) { return Error{0, "this is a sidecar"}; }),
         own_tags_(loop_, gossip_, control_.shares(), stop_),
         pool_file_(loop_, log_),
         streams_(loop_, config.haproxy.sockets,
@@ -227,8 +225,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     view_.set_trust(gossip_.trust());
     if (gossip_.trust() != nullptr) follow_token_holders(*gossip_.trust());
     if (etcd_ != nullptr) etcd_->start(*core_, control_, fate_.mark(), routing_.get());
-    failures_ = std::make_unique<FailureNotifier>(
-        loop_, gossip_, etcd_.get(), *core_, [this](std::string_view node, auto news) { tell_notice(node, news); });
+    failures_ = std::make_unique<FailureNotifier>(loop_, gossip_, etcd_.get(), *core_,
+                                              [this](std::string_view node, auto news) { tell_notice(node, news); });
     pool_file_.follow(*core_);
     view_.set_state_file(&pool_file_);
     reload_reporter_.start(*core_, routing_.get());

@@ -300,8 +300,8 @@ class Endpoints {
   // The next methods are in endpoints_tenures.cc.
   [[nodiscard]] static bool wants_endpoint(const ClaimState& state);
   [[nodiscard]] bool any_at(std::uint64_t service, const std::function<bool(const ClaimState&)>& holds) const;
-  /// Sets the seniority and the reservation of each claim to the endpoint.
   [[nodiscard]] bool is_forfeit(Instant now, std::uint64_t service, const Tenure& tenure) const;
+  /// Sets the seniority and the reservation of each claim to the endpoint.
   void apply_tenures(Instant now, std::uint64_t service);
   void reserve_for(Instant now, std::uint64_t service, Tenure& tenure);
   /// Gives a tenure to each service that has won the endpoint.
