@@ -40,8 +40,9 @@ void Router::vouch_for(const std::string& route, const Entry& entry, const Task&
   const Sponsor sponsor = sponsor_for(route, task);
   const Sponsor& present = entry.target.sponsor;
   if (sponsor == present || (sponsor.token == 0 && !is_revoked(entry))) return;
-  // The latest task to arrive takes over, so a rotation of tokens changes the sponsor before the old token is revoked.
-  // It does so only once, or two proxies that see different tasks would overwrite each other for ever.
+  // The token of the newest task becomes the route's sponsor, so a new token has replaced the old one before that is
+  // revoked. A task does this only at its first claim. Otherwise two proxies that see different tasks would overwrite
+  // each other's entries for ever.
   const bool succeeds = is_new_claim && !present.outranks(sponsor);
   if (!succeeds && present.token != 0 && !is_revoked(entry)) return;
   Entry vouched = entry;

@@ -17,7 +17,8 @@ constexpr Duration kProxyHintLife = 40s;  // The Guard repeats a hint every 10 s
 constexpr Duration kOtherHintLife = 1500ms;
 constexpr Duration kRestartPause = 250ms;
 constexpr Duration kDeferredWait = 100ms;
-// Thousands of tasks may be waiting for room at once.
+// A task waits this long after a proxy has refused it because its token has reached the limit of tasks. Thousands of
+// tasks may be refused at once, so a shorter wait would flood the proxy.
 constexpr Duration kRefusedWait = 2s;
 
 constexpr const char* kSilentProxy =

@@ -14,7 +14,8 @@ constexpr Duration kFirstFetchWait = 250ms;
 constexpr Duration kFetchWaitMax = 30s;
 constexpr Duration kSourceForgottenAfter = 1min;
 constexpr std::size_t kSourcesMax = 96;
-// The seeds get a head start. After a proxy's restart, they usually lead back to it within the longer time.
+// A process tries its seeds first, and asks the proxies that it remembers only after these delays. The second delay
+// follows the loss of the last proxy, and is longer because the seeds usually lead back to a proxy that restarts.
 constexpr Duration kSearchAfterStart = 500ms;
 constexpr Duration kSearchAfterLoss = 3s;
 // The proxy from which the keys came normally sends its ledger within a second, but may die before that.

@@ -84,8 +84,8 @@ void Solicits::stop(std::uint32_t index) {
 /// Half of the room is for claims alone: a full round of solicits must not delay a new task.
 std::size_t Solicits::room_for(bool is_first) const { return is_first ? asking_.capacity() : asking_.capacity() / 2; }
 
-/// One token's silent tasks must not fill either room, because another service's server leaves rotation if its proof is
-/// late.
+/// Solicits to the silent tasks of one token must leave room for those to other services' tasks. A server leaves
+/// rotation if its task is asked too late to prove that it is alive.
 bool Solicits::has_quota(std::uint64_t token_id, bool is_first) const {
   if (token_id == 0) return true;
   const auto is_its = [&](const Asking& asking) { return registry_[asking.fact].token == token_id; };
