@@ -6,6 +6,7 @@
 
 #include "haproxy/config/config_condition.h"
 #include "haproxy/config/config_words.h"
+#include "haproxy/config/section_keywords.h"
 #include "haproxy/versions.h"
 
 namespace shoal::haproxy {
@@ -15,12 +16,6 @@ namespace {
 constexpr std::size_t kMaxConfigLines = 1'000'000;
 constexpr std::size_t kMaxDefaultsDepth = 32;
 constexpr std::size_t kMaxUnresolved = 8;
-
-// The first five keywords must be in the same order as SectionKind.
-constexpr std::array<std::string_view, 21> kSectionKeywords = {
-    "global",    "defaults", "frontend",       "backend",     "listen",      "acme",        "cache",
-    "crt-store", "fcgi-app", "healthcheck",    "http-errors", "log-forward", "log-profile", "mailers",
-    "peers",     "program",  "namespace_list", "resolvers",   "ring",        "traces",      "userlist"};
 
 // HAProxy sets these variables itself. Whether they are already set when it parses its files depends on its version and
 // mode.

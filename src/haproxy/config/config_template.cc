@@ -11,6 +11,7 @@
 #include "base/saved_text.h"
 
 #include "haproxy/backup_name.h"
+#include "haproxy/config/section_keywords.h"
 #include "haproxy/server_id.h"
 #include "haproxy/server_options.h"
 
@@ -19,11 +20,6 @@ namespace {
 
 constexpr std::string_view kBlanks = " \t\r\n";
 constexpr const char* kHowTo = "write `# shoal: servers` in a line of its own inside a `backend` section";
-
-constexpr std::array<std::string_view, 20> kAllSections = {
-    "global",   "defaults",  "frontend",  "backend", "listen",      "peers",       "mailers",
-    "userlist", "resolvers", "cache",     "ring",    "log-forward", "log-profile", "http-errors",
-    "fcgi-app", "program",   "crt-store", "traces",  "acme",        "healthcheck"};
 
 std::string_view trimmed(std::string_view text) {
   const std::size_t begin = text.find_first_not_of(kBlanks);
@@ -161,7 +157,7 @@ Error fault(std::size_t line, const std::string& what) {
 }  // namespace
 
 bool begins_section(std::string_view word) {
-  return std::find(kAllSections.begin(), kAllSections.end(), word) != kAllSections.end();
+  return std::find(kSectionKeywords.begin(), kSectionKeywords.end(), word) != kSectionKeywords.end();
 }
 
 Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string_view server_prefix) {

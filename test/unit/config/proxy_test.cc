@@ -145,6 +145,7 @@ TEST_CASE("a bad value of a proxy is answered with its setting, the value and th
       {R"(proxy.routes = ["a.com web", "A.com/ api"])", R"(has the route "a.com" twice)"},
       {R"(proxy.trusted = ["lb"])", "write it as 10.0.0.0/8"},
       {R"(proxy.lines.frontend = "option httplog\nbackend b")", "write that in proxy.lines.sections"},
+      {R"(proxy.lines.global = "namespace_list")", "write that in proxy.lines.sections"},
       {R"(proxy.lines.sections = "server a 10.0.0.1:80")", "as in `backend legacy`"},
       {R"(proxy.lines.sections = "defaults")", "write its lines in proxy.lines.defaults"},
       {R"(haproxy.backend.web.lines = "listen x")", "write that in proxy.lines.sections"},
