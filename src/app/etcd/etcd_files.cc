@@ -73,9 +73,13 @@ Result<std::string> read_etcd_password(const config::Etcd& etcd) {
   return text;
 }
 
+Result<tls::File> read_etcd_authorities(const config::Etcd& etcd) {
+  return etcd.ca_file.empty() ? read_system_list() : read_pem("etcd.ca_file", etcd.ca_file);
+}
+
 Result<tls::Files> read_etcd_certificates(const config::Etcd& etcd) {
   tls::Files files;
-  auto ca = etcd.ca_file.empty() ? read_system_list() : read_pem("etcd.ca_file", etcd.ca_file);
+  auto ca = read_etcd_authorities(etcd);
   if (!ca.ok()) return ca.error();
   auto certificate = read_pem("etcd.cert_file", etcd.cert_file);
   if (!certificate.ok()) return certificate.error();

@@ -17,6 +17,8 @@ namespace shoal::app {
 
 /// Returns the CA bundle, the client certificate and its key. If etcd.ca_file is not set, uses the system's CA bundle.
 [[nodiscard]] Result<tls::Files> read_etcd_certificates(const config::Etcd& etcd);
+/// Reads only etcd.ca_file, or the system's CA bundle if that is not set.
+[[nodiscard]] Result<tls::File> read_etcd_authorities(const config::Etcd& etcd);
 
 /// Checks that the password and TLS files are usable. This runs at startup and in `shoal config check`.
 [[nodiscard]] Result<void> check_etcd_files(const config::Etcd& etcd);

@@ -41,15 +41,17 @@ Result<std::unique_ptr<tls::Client>> EtcdTls::begin(const std::string& host) {
     return client;
   }
   if (!has_good_) return client;
+  tls::Files last = good_;
+  if (config_.ca_file.empty()) {
+    auto authorities = read_etcd_authorities(config_);
+    if (!authorities.ok()) return authorities.error();
+    last.ca = std::move(authorities.value());
+  }
   if (told_ != client.error().message) {
     told_ = client.error().message;
     log_.warn("etcd's certificates were changed and cannot be used; the last good ones are", {{"reason", told_}});
   }
-  if (!config_.ca_file.empty()) return begin_with(good_, host);
-  if (!files.ok()) return client;
-  tls::Files mixed = good_;
-  mixed.ca = std::move(files.value().ca);
-  return begin_with(mixed, host);
+  return begin_with(last, host);
 }
 
 }  // namespace shoal::app

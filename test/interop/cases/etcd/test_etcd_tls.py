@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from rig import SHOAL, accepts_tcp, check, etcd, free_port, http_get, test, wait_until
+from rig import SHOAL, accepts_tcp, check, etcd, free_port, http_get, own_tmpfs, test, wait_until
 from rig.certificates import AUTHORITY, ED25519, FOR_CLIENTS, FOR_HERE, P384, P521, RSA, Certificate, put_in_place
 
 UP, DOWN = "etcd answers", "no connection to etcd"
@@ -123,6 +123,23 @@ def test_what_does_not_fit_is_told_with_what_to_do(scene):
         shoal.log.wait_for(f"{DOWN}.*{words}", 20)
     put_in_place(good, certificates.server)
     shoal.log.wait_for(UP, 20)
+
+
+@test(seconds=90)
+def test_a_vanished_key_is_replaced_by_the_last_good_one_also_with_the_systems_authorities(scene):
+    certificates = etcd.Certificates(scene)
+    own_tmpfs("/etc/ssl/certs")
+    shutil.copy(certificates.ca_file, "/etc/ssl/certs/ca-certificates.crt")
+    cluster = etcd.Cluster(scene, tls=certificates, client_certificates=True, options=newest_tls())
+    cert_file, key_file = certificates.client("client-of-shoal")
+    shoal = lone_sidecar(scene, "proxy", cluster.endpoints, cert_file=cert_file, key_file=key_file)
+    shoal.log.wait_for(UP, 20)
+    os.remove(key_file)
+    mark = shoal.log.mark()
+    cluster.nodes[0].kill()
+    cluster.nodes[0].start()
+    shoal.log.wait_for("the last good ones are", 20, mark)
+    shoal.log.wait_for(UP, 20, mark)
 
 
 @test(seconds=90)
