@@ -32,22 +32,25 @@ std::string control_socket_of(Host& host, pid_t pid, const reactor::WorkerSocket
   return {};
 }
 
-/// Returns true if sending SIGHUP to the task would probably kill its worker. By default, a task forwards SIGHUP unless
-/// it passed a listening socket to the worker (LISTEN_FDS). The signal kills a worker that has no handler.
-bool hup_would_kill_worker(pid_t task) {
+/// Returns true if sending SIGHUP to the task would probably kill its worker. Unless the user has chosen, a task
+/// forwards SIGHUP if it has not passed a listening socket to the worker (LISTEN_FDS). The signal kills a worker that
+/// has no handler.
+bool hup_would_kill_worker(pid_t task, std::optional<config::OnHup> chosen) {
   const std::vector<pid_t> children = reactor::children_of(task);
-  return !children.empty() && std::all_of(children.begin(), children.end(), [](pid_t child) {
+  return !children.empty() && std::all_of(children.begin(), children.end(), [chosen](pid_t child) {
     const std::string environment = reactor::text_of(child, "environ");
     // Setting the process title can overwrite the environment, so trust the absence of LISTEN_FDS only if the SHOAL_
     // variables are still there.
-    return environment.find("SHOAL_") != environment.npos && environment.find("LISTEN_FDS=") == environment.npos &&
-           reactor::would_miss_signal(child, SIGHUP);
+    const bool lacks_socket =
+        environment.find("SHOAL_") != environment.npos && environment.find("LISTEN_FDS=") == environment.npos;
+    return (chosen ? *chosen == config::OnHup::kForward : lacks_socket) && reactor::would_miss_signal(child, SIGHUP);
   });
 }
 
-cli::Outcome reload_by_signal(cli::Format format, pid_t pid, cli::TaskRenewal task) {
+cli::Outcome reload_by_signal(cli::Format format, pid_t pid, const config::Loaded& settings, cli::TaskRenewal task) {
   task.result = cli::TaskRenewal::Result::kRefused;
-  if (hup_would_kill_worker(pid)) {
+  const bool is_chosen = settings.is_given("worker.on_hup");
+  if (hup_would_kill_worker(pid, is_chosen ? std::optional(settings.config.worker.on_hup) : std::nullopt)) {
     task.report.reason += ", and SIGHUP might kill its worker";
   } else if (const Result<void> sent = reactor::signal_process(pid, SIGHUP); !sent.ok()) {
     return cli::failed(cli::kExitFailed, sent.error().message);
@@ -64,7 +67,7 @@ cli::Outcome reload_by_signal(cli::Format format, pid_t pid, cli::TaskRenewal ta
 }  // namespace
 
 cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
-                        const std::function<config::Control()>& configured) {
+                        const std::function<config::Loaded()>& configured) {
   const std::string process = "process " + std::to_string(pid);
   const std::string name = reactor::text_of(pid, "comm");
   const bool is_shoal = name.starts_with("shoal");
@@ -76,7 +79,7 @@ cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
                        process + " is not a running shoal; --reload takes the pid of a task, proxy or sidecar");
   }
   if (socket.empty() && !sockets.are_all_seen()) {
-    const config::Control control = configured();
+    const config::Control control = configured().config.control;
     if (control.kind == config::Control::Kind::kSocket && client.host.process_at(control.socket) == pid) {
       socket = control.socket;
     } else if (control.kind != config::Control::Kind::kOff) {
@@ -88,13 +91,13 @@ cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
   if (socket.empty()) {
     cli::TaskRenewal task{process, {}};
     task.report = {{}, "it has no control socket", "restart the task without control.socket = \"off\""};
-    return reload_by_signal(client.format, pid, task);
+    return reload_by_signal(client.format, pid, configured(), task);
   }
   std::optional<cli::TaskRenewal> task = task_at(client, socket);
   if (!task) return cli::failed(cli::kExitFailed, process + " is not a task, or does not answer at " + socket);
   if (!lacks_renew(client, socket)) return run_renew(client, run, {*task});
   task->report = admin::too_old_to_renew();
-  return reload_by_signal(client.format, pid, *task);
+  return reload_by_signal(client.format, pid, configured(), *task);
 }
 
 }  // namespace shoal::app

@@ -8,16 +8,16 @@
 #include <functional>
 
 #include "app/cli/renew_driver.h"
-#include "config/config.h"
+#include "config/load.h"
 
 namespace shoal::app {
 
 /// Falls back to sending SIGHUP if the task has no control socket or is too old for `shoal renew`, but refuses if the
 /// task would forward the signal to the user's server and probably kill it.
 ///
-/// /proc hides the sockets of a task that has a token. Only in such a case is `configured` called, which returns the
-/// control socket that the task's settings name.
+/// `configured` returns the task's settings. It is called only for that fallback, and if /proc hides the task's
+/// sockets, as it does for a task that has a token.
 [[nodiscard]] cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
-                                      const std::function<config::Control()>& configured);
+                                      const std::function<config::Loaded()>& configured);
 
 }  // namespace shoal::app

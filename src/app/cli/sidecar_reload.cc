@@ -31,13 +31,6 @@ constexpr Duration kSidecarStartMost = 10s;
 constexpr Duration kOtherVersionStartMost = 1s;
 constexpr std::size_t kReloadReportBytesMax = std::size_t{4} << 20;
 
-std::vector<std::string> environment_of(pid_t pid) {
-  const std::string text = reactor::text_of(pid, "environ");
-  std::vector<std::string> out;
-  for (std::string_view rest = text; !rest.empty();) out.emplace_back(take_until(rest, '\0'));
-  return out;
-}
-
 /// Returns the sidecar that `pid` has started, or 0.
 pid_t supervised_sidecar_of(pid_t pid) {
   for (const pid_t child : reactor::children_of(pid)) {
@@ -246,6 +239,13 @@ class SidecarReload {
 };
 
 }  // namespace
+
+std::vector<std::string> environment_of(pid_t pid) {
+  const std::string text = reactor::text_of(pid, "environ");
+  std::vector<std::string> out;
+  for (std::string_view rest = text; !rest.empty();) out.emplace_back(take_until(rest, '\0'));
+  return out;
+}
 
 std::optional<cli::Outcome> reload_sidecar(Client& client, const StartedShoal& shoal, Variables own, Duration timeout) {
   if (shoal.role == config::Role::kTask) return std::nullopt;

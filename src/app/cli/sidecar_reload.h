@@ -22,6 +22,9 @@ struct StartedShoal {
   std::function<config::Loaded(Variables)> load;
 };
 
+/// Returns the variables with which the process has started, or none if /proc hides them.
+[[nodiscard]] std::vector<std::string> environment_of(pid_t pid);
+
 /// Returns nothing, and changes nothing, if the process is a task. `own` is this command's environment. A `timeout`
 /// of zero stands for the default.
 [[nodiscard]] std::optional<cli::Outcome> reload_sidecar(Client& client, const StartedShoal& shoal, Variables own,

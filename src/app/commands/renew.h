@@ -92,17 +92,23 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   return options.reload_pid != 0 && chooses ? "--reload names its task, and goes only with --timeout and -o" : "";
 }
 
-/// Returns the control socket that the task `pid` would get from its command line, its settings file and our variables.
-/// A service manager gives the task and its reload command the same variables and directory.
-inline config::Control configured_control_of(pid_t pid, const CommandContext& context) {
+/// Returns the settings that the task `pid` would get from its command line, its settings file and its variables. If
+/// /proc hides those, ours count, because a service manager gives the task and its reload command the same ones.
+inline config::Loaded settings_of(pid_t pid, const CommandContext& context) {
   std::optional<cli::Invocation> started = invocation_of(pid, context.commands());
   if (!started) return {};
-  // Settings that came through a pipe cannot be read again.
-  if (reactor::descriptor_named(started->file) || !reactor::read_file(started->file, config::kFileBytesMax).ok()) {
-    started->file.clear();
-  }
-  SettingsInput input;
-  return load_command_settings(*started, context.start().environment, input).config.control;
+  config::Loaded loaded;
+  const auto load = [&] {
+    // Settings that came through a pipe cannot be read again.
+    if (reactor::descriptor_named(started->file) || !reactor::read_file(started->file, config::kFileBytesMax).ok()) {
+      started->file.clear();
+    }
+    const std::vector<std::string> variables = environment_of(pid);
+    SettingsInput input;
+    loaded = load_command_settings(*started, variables.empty() ? context.start().environment : variables, input);
+  };
+  reactor::in_directory_of(pid, load);
+  return loaded;
 }
 
 inline int run(const Options& options, CommandContext& context) {
@@ -126,7 +132,7 @@ inline int run(const Options& options, CommandContext& context) {
       if (auto out = reload_sidecar(client, *shoal, context.start().environment, how.timeout))
         return print_outcome(*out);
     }
-    return print_outcome(run_reload(client, how, pid, [&] { return configured_control_of(pid, context); }));
+    return print_outcome(run_reload(client, how, pid, [&] { return settings_of(pid, context); }));
   }
   return context.with_client([&](Client& client) {
     how.probation = client.loaded.config.worker.probation;

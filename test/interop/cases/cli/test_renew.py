@@ -183,6 +183,20 @@ def test_shoal_renew_changes_nothing_if_one_task_cannot_renew(scene):
     check(starts(scene, "v1") == ["a"], "a worker was started")
 
 
+@test(seconds=60)
+def test_a_reload_without_a_control_socket_follows_an_explicit_on_hup(scene):
+    closed = {"control": {"socket": "off"}}
+    haproxy, proxy, renews = site(scene, renews={**closed, "worker": {"on_hup": "renew"}})
+    forwards = scene.task(proxy, "forwards", more={**closed, "worker": {
+        "on_hup": "forward", "command": ["sleep", "600"], "ready_command": ["true"]}})
+    forwards.log.wait_for("worker started", 20)
+    reload(forwards, code=1, says=["SIGHUP might kill its worker"])
+    install(scene, "v2")
+    reload(renews, says=["it got SIGHUP"])
+    wait_until(lambda: starts(scene, "v2") == ["renews"], 20, "the new worker")
+    check(forwards.running(), "the reload has killed the worker")
+
+
 @test(seconds=120, home="extra", needs_released=True)
 def test_shoal_renew_is_refused_by_released_tasks_and_their_reload_is_a_signal(scene):
     haproxy, proxy, _ = site(scene, a={})
