@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "config/joined_values.h"
 #include "config/limits.h"
 #include "config/text.h"
 #include "config/words.h"
@@ -139,6 +140,9 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
             {place, std::string(one.setting->key),
              place +
                  ": contains \" #\", which does not start a comment here; remove it unless it is part of the value"});
+      }
+      if (const std::string joined = warning_about_joined_values(setting, value, one.words); !joined.empty()) {
+        warnings.push_back({place, std::string(setting.key), place + ": " + joined});
       }
       if (wrong.empty()) (row < settings().size() ? given : shorts).push_back(std::move(one));
       continue;

@@ -37,6 +37,27 @@ TEST_CASE("the value is all behind the first equals sign, and an empty one is no
   CHECK(out.given[0].words == Words{"zone=a", "rack=b=c"});
 }
 
+TEST_CASE("entries that have probably become one value get a warning, and keep their meaning") {
+  for (const char* variable :
+       {"SHOAL_TAG=version=v2 zone=a", "SHOAL_NODE_TAGS=a=1,b=2;c=3", "SHOAL_WORKER_ENV=A=1 B=secret",
+        "SHOAL_WORKER_ENV=A=1\nB_2=secret", "SHOAL_ROUTE_OPTION=request_header=X-A: secret, alow=10.0.0.0/8",
+        "SHOAL_ROUTE_OPTION=response_header=X-A: 1 atuh=staff", "SHOAL_ROUTE_OPTION=request_header=X-A: 1;maxbody=1k"}) {
+    CAPTURE(variable);
+    const Read out = read({variable});
+    REQUIRE(out.warnings.size() == 1);
+    CHECK(out.warnings[0].text.find("inside") != std::string::npos);
+    CHECK(out.warnings[0].text.find("secret") == std::string::npos);
+    CHECK(out.given.size() == 1);
+  }
+  for (const char* variable :
+       {"SHOAL_TAG=version=v2, zone=a", "SHOAL_TAG=team=shop and blog", "SHOAL_WORKER_ENV=JAVA_OPTS=-Xmx1g -DA=1",
+        "SHOAL_WORKER_ENV=DSN=host=db user=app", R"(SHOAL_WORKER_ENV=["ARGS=run DEBUG=1"])",
+        "SHOAL_ROUTE_OPTION=response_header=Set-Cookie: a=b; path=/; max-age=60, allow=10.0.0.0/8"}) {
+    CAPTURE(variable);
+    CHECK(read({variable}).warnings.empty());
+  }
+}
+
 TEST_CASE("the worker's command is a JSON array") {
   const Read out = read({R"(SHOAL_WORKER_COMMAND=["./server","a,b"])"});
   REQUIRE(out.given.size() == 1);
