@@ -1,5 +1,6 @@
 #include "cli/help.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 
@@ -131,14 +132,41 @@ std::string role_flags_help(config::Role role) {
   return out.append(kGeneralOptions).append(config::kSourcesHelp).append("\n").append(kExitCodes);
 }
 
+/// A Job is a group of commands in the overview.
+struct Job {
+  std::string_view heading;
+  std::string_view commands;  // These are the commands' first words, each with a space on both sides.
+};
+
+// Commands that no job names are listed under the last one.
+constexpr std::array kJobs = {
+    Job{"Run services on one server", " proxy task status routes certificates doctor renew deploy "},
+    Job{"Run beside your own HAProxy, or in a container", " sidecar health install "},
+    Job{"Look into a cluster", " servers members events explain "},
+    Job{"Move requests between tasks", " drain maint ready weight share rollout wait "},
+    Job{"Manage members, tokens and keys", " token keys keygen force-leave event "},
+    Job{"Settings and help", ""},
+};
+
+const Job* job_of(const Command& command) {
+  const std::string word = " " + std::string(command.first_word()) + " ";
+  const auto has_it = [&word](const Job& job) { return job.commands.find(word) != std::string_view::npos; };
+  return std::find_if(kJobs.begin(), kJobs.end() - 1, has_it);
+}
+
 std::string overview_help(CommandTable commands) {
   std::string out =
       "shoal: adds servers to HAProxy when they start and takes them out before they stop.\n\n"
       "Examples:\n"
       "  shoal proxy --local --proxy-http 8080                   # Run HAProxy on this machine.\n"
-      "  shoal task --local --route app.localhost -- npm start   # Serve http://app.localhost:8080.\n\n"
-      "Usage:\n";
-  for (const Command* command : commands) out += command->overview;
+      "  shoal task --local --route app.localhost -- npm start   # Serve http://app.localhost:8080.\n";
+  for (const Job& job : kJobs) {
+    std::string lines;
+    for (const Command* command : commands) {
+      if (job_of(*command) == &job) lines += command->overview;
+    }
+    if (!lines.empty()) out.append("\n").append(job.heading).append(":\n").append(lines);
+  }
   out += help_line("shoal help COMMAND", "Show the flags of a command (also shoal COMMAND --help).");
   out += "\n`-o json` selects JSON output. Data goes to stdout, logs to stderr.\n\n";
   return out.append(config::kSourcesHelp).append("\n").append(kExitCodes);

@@ -452,6 +452,19 @@ TEST_CASE("the first screen of every command's help has valid examples, and flag
   }
 }
 
+TEST_CASE("the overview lists each command once, and begins with those that one server needs") {
+  const std::string overview = help_text(command_table(), "");
+  const std::size_t second_job = overview.find("\n\n", overview.find("on one server:\n"));
+  std::string first;
+  for (const Command* command : command_table()) {
+    if (command->overview.empty()) continue;
+    const std::size_t at = overview.find(command->overview);
+    CHECK((at != std::string::npos && at == overview.rfind(command->overview)));
+    if (at < second_job) first.append(command->first_word()) += ' ';
+  }
+  CHECK(first == "task proxy status routes certificates doctor renew deploy ");
+}
+
 TEST_CASE("every command in the table is complete, and is found by its name") {
   for (const Command* command : command_table()) {
     CAPTURE(command->name);

@@ -79,7 +79,7 @@ TEST_CASE("a hidden command is never suggested, and the nameless one cannot be n
 }
 
 TEST_CASE("the help and the completions come from the table") {
-  CHECK(has(help_text(kTable, ""), "Usage:\n  shoal cache  Manage the cache.\n  shoal help COMMAND "));
+  CHECK(has(help_text(kTable, ""), "Settings and help:\n  shoal cache  Manage the cache.\n  shoal help COMMAND "));
   CHECK(help_text(kTable, "cache").starts_with("Usage: shoal cache\nGeneral flags:"));
   CHECK(has(help_text(kTable, "cache"), "On a host without shoal, --join"));
   CHECK(command_list_json(kTable) == R"([{"name":"cache","summary":"manage the cache","operands":"members",)"
