@@ -5,6 +5,9 @@
 namespace shoal::task {
 namespace {
 
+// HAProxy takes a returning server back, and sends it the queued requests, within this time.
+constexpr Duration kQueueServedWithin = 1s;
+
 /// Returns true if the connection had a slow request in the snapshot `before`, and the worker has since finished
 /// responding. A response counts as finished if the connection is idle or has received another request.
 bool was_answered(const Conversation& before, const Conversation& now) {
@@ -19,7 +22,7 @@ void LongRequests::begin(Instant now, std::span<const Connection> open, std::uin
   followed_.assign(open.begin(), open.end());
   idle_ = guess <= 2 && requests < open.size() ? open.size() - requests : 0;
   trusts_answers_ = guess == 1;
-  have_ended_ = false;
+  is_without_connections_ = have_ended_ = false;
   began_ = now;
 }
 
@@ -33,6 +36,7 @@ void LongRequests::update(Instant now, std::span<const Connection> open) {
     return found == open.end() || (trusts_answers_ && was_answered(before.conversation, found->conversation));
   });
   if (ended > 0) have_ended_ = followed_.size() <= idle_;
+  if (is_without_connections_ && now - began_ >= kQueueServedWithin) have_ended_ = true;
 }
 
 }  // namespace shoal::task

@@ -30,8 +30,11 @@ class LongRequests final {
   /// Starts a guess. `open` lists the connections that remain after the task has been out of rotation for a while.
   /// `requests` is HAProxy's count of requests in flight, and `guess` is 1 for the first guess of a drain.
   void begin(Instant now, std::span<const Connection> open, std::uint64_t requests, std::uint32_t guess);
+  /// Call this after `begin` if the kernel can list the connections, and has listed none. The requests have then ended
+  /// since HAProxy's count, or are in HAProxy's queue.
+  void on_none_open() { is_without_connections_ = true; }
   void update(Instant now, std::span<const Connection> open);
-  /// Always returns false if `begin` was given no connections.
+  /// Without a call of `on_none_open`, this returns false if `begin` was given no connections.
   [[nodiscard]] bool have_ended() const { return have_ended_; }
   /// Returns the longest observed wait for a response, ignoring requests that were already pending at `begin`. A
   /// further call of `begin` does not reset the value.
@@ -46,6 +49,7 @@ class LongRequests final {
   Instant began_{};
   Duration slowest_{};
   bool trusts_answers_ = false;
+  bool is_without_connections_ = false;
   bool have_ended_ = false;
 };
 

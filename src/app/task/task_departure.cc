@@ -59,8 +59,10 @@ void TaskDeparture::poll() {
   const bool is_last = gossip.others() == announce::Others::kNone || task_.etcd.is_needed();
   std::vector<task::LongRequests::Connection> open;
   std::uint64_t requests = gossip.in_flight().requests;
+  bool has_connection = true;
   if (is_last || last_resort_.serves()) {
     const task::Drain::Traffic traffic = drain_.look(&open);
+    has_connection = traffic.has_connection;
     // Sidecars send no request counts through etcd, so use the local count.
     if (requests == 0 && task_.etcd.is_on()) requests = traffic.requests;
     if (requests == 0 && is_stop_) requests = drain_.count_former(task::Evidence::kOpen);
@@ -78,6 +80,7 @@ void TaskDeparture::poll() {
   if (*statement == Statement::kReady) {
     task_.log.info("no other task can serve; this one serves on while it drains", {{"in_flight", requests}});
     long_requests_.begin(task_.loop.now(), open, requests, last_resort_.returns());
+    if (open.empty() && !has_connection) long_requests_.on_none_open();
   }
   drain_.follow(last_resort_.serves());
   say(*statement);

@@ -43,6 +43,16 @@ TEST_CASE("only requests that came after the return show how slow the worker is"
   CHECK(requests.slowest_new_request() == 2s);
 }
 
+TEST_CASE("a request that has ended just before the return does not keep the task in rotation") {
+  LongRequests requests;
+  requests.begin(Instant{}, {}, 1, 1);
+  requests.on_none_open();
+  requests.update(Instant{100ms}, {});
+  CHECK_FALSE(requests.have_ended());
+  requests.update(Instant{1s}, Open{{1, kWaiting}});
+  CHECK(requests.have_ended());
+}
+
 TEST_CASE("a kernel that shows no connections gives no guess") { CHECK_FALSE(have_ended({}, {}, 1)); }
 
 }  // namespace
