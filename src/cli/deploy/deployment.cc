@@ -499,10 +499,10 @@ DeployStep Deployment::after_stop() {
 
 DeployStep Deployment::roll_back() {
   const Result<share::Rule> change = plan_rollback(snapshot_, options_.backend);
-  const auto is_starting_on_standby = [](const DeployTask& task) {
-    return task.is_active() && !task.is_healthy && !task.has_share && task.failure.empty() && task.refusal.empty();
+  const auto is_starting = [](const DeployTask& task) {
+    return task.is_active() && !task.is_healthy && task.failure.empty() && task.refusal.empty();
   };
-  if (!change.ok() && count_where(tasks_, is_starting_on_standby) > 0 && !has_held(true, kRollbackPatience)) return {};
+  if (!change.ok() && count_where(tasks_, is_starting) > 0 && !has_held(true, kRollbackPatience)) return {};
   if (!change.ok()) return refuse(change.error().message);
   staged_ = change.value();
   staged_.moves_clients = !options_.keeps_clients;

@@ -599,7 +599,8 @@ TEST_CASE_FIXTURE(Site, "a switch back that no sidecar takes is repeated for a l
 
 TEST_CASE_FIXTURE(Site, "a rollback waits for a task of the previous version that is starting") {
   tasks = {{"old", "1", false}, {"new", "2"}};
-  set_rule("v=2 100%");
+  SUBCASE("after a switch") { set_rule("v=2 100%"); }
+  SUBCASE("beside a canary") { set_rule("v=2 10%"); }
   options.rolls_back = true;
   meanwhile = [this](DeploySnapshot&) { task("old").is_ready = elapsed > 4s; };
   CHECK(deploy() == "done");
