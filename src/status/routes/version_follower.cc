@@ -67,6 +67,7 @@ void VersionFollower::update_roles(std::int64_t unix_ms, std::set<std::string>& 
     if (has_same_part && task.version == known->version && task.revision == known->revision) continue;
     touched.insert(task.backend);
     task.declaration = known->declaration;
+    task.former = known->former;
     task.permit = known->permit;
     const route::Router::Grant before = *router_.verdict(id);
     if (router_.set_task(unix_ms, id, std::move(task)) != before) news.push_back(id);
