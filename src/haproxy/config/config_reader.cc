@@ -47,10 +47,33 @@ bool switches_off(const ConfigLine& line, std::string_view keyword) {
   return (line.word(0) == "no" || line.word(0) == "default") && has_keyword_at(line, 1, keyword);
 }
 
-/// Returns the section's last line that sets the keyword or switches it off, or null.
+/// Returns the keywords that replace `keyword` if they come later, because they are other values of the same setting.
+/// `no option X` cancels only X itself, so it does not matter for the other options of X's group.
+std::span<const std::string_view> rivals_of(std::string_view keyword) {
+  static constexpr std::array<std::string_view, 3> kConnectionModes = {"option httpclose", "option http-server-close",
+                                                                       "option http-keep-alive"};
+  static constexpr std::array<std::string_view, 10> kChecks = {
+      "option httpchk",    "option tcp-check", "option pgsql-check", "option mysql-check",   "option redis-check",
+      "option ldap-check", "option smtpchk",   "option spop-check",  "option ssl-hello-chk", "option external-check"};
+  static constexpr std::array<std::string_view, 2> kStates = {"disabled", "enabled"};
+  static constexpr std::array<std::string_view, 1> kHashTypes = {"hash-type"};
+  static constexpr std::array<std::string_view, 2> kRedispatches = {"option redispatch", "no option redispatch"};
+  using Group = std::span<const std::string_view>;
+  for (const Group group :
+       {Group(kConnectionModes), Group(kChecks), Group(kStates), Group(kHashTypes), Group(kRedispatches)}) {
+    const auto is_asked = [keyword](std::string_view one) { return keyword.starts_with(one); };
+    if (std::any_of(group.begin(), group.end(), is_asked)) return group;
+  }
+  return {};
+}
+
+/// Returns the section's last line that sets the keyword, switches it off or replaces it, or null.
 const ConfigLine* last_mention(const ConfigSection& section, std::string_view keyword) {
+  const std::span<const std::string_view> rivals = rivals_of(keyword);
   for (auto line = section.lines.rbegin(); line != section.lines.rend(); ++line) {
+    const auto is_this = [&line](std::string_view rival) { return line->starts_with(rival); };
     if (line->starts_with(keyword) || switches_off(*line, keyword)) return &*line;
+    if (std::any_of(rivals.begin(), rivals.end(), is_this)) return &*line;
   }
   return nullptr;
 }

@@ -78,7 +78,8 @@ class Configuration {
   /// Returns the `backend` or `listen` section with this name, or null.
   [[nodiscard]] const ConfigSection* backend(std::string_view name) const;
   /// Returns the section's last line that starts with `keyword`, falling back to its `defaults`. Returns null if there
-  /// is no such line, or if a later `no KEYWORD` cancels it.
+  /// is no such line, if a later `no KEYWORD` cancels it, or if a later line gives the same setting another value, as
+  /// `option http-keep-alive` does after `option httpclose`.
   [[nodiscard]] const ConfigLine* find(const ConfigSection& section, std::string_view keyword) const;
   /// Returns all lines that start with `keyword`: first the inherited lines, then the section's own.
   [[nodiscard]] std::vector<const ConfigLine*> find_all(const ConfigSection& section, std::string_view keyword) const;

@@ -183,6 +183,28 @@ global
   CHECK(config.find_global("daemon") == nullptr);
 }
 
+TEST_CASE("a later value of the same setting replaces a line") {
+  const auto applies = [](const std::string& keyword, const std::string& later) {
+    const std::array files = {ConfigFile{"f", "defaults\n" + keyword + "\nlisten own\n" + later + "\n"}};
+    const Configuration config = Configuration::read(files, {});
+    return config.find(*config.backend("own"), keyword) != nullptr;
+  };
+  for (const char* later : {"option http-keep-alive", "option http-server-close", "no option httpclose",
+                            "option http-server-close\nno option http-server-close"})
+    CHECK_FALSE(applies("option httpclose", later));
+  for (const char* later : {"no option http-keep-alive", "no option http-server-close", "option httpchk",
+                            "option http-keep-alive\noption httpclose"})
+    CHECK(applies("option httpclose", later));
+  CHECK_FALSE(applies("option http-server-close", "option http-keep-alive"));
+  CHECK_FALSE(applies("option external-check", "option httpchk"));
+  CHECK_FALSE(applies("option httpchk", "option tcp-check"));
+  CHECK_FALSE(applies("disabled", "enabled"));
+  CHECK_FALSE(applies("hash-type consistent", "hash-type map-based"));
+  CHECK(applies("hash-type consistent", "hash-type consistent djb2"));
+  for (const char* later : {"option redispatch", "option redispatch 0", "no option redispatch"})
+    CHECK_FALSE(applies("option redispatch 1", later));
+}
+
 TEST_CASE("a section and an open .if end with their file, and defaults do not") {
   const std::array files = {ConfigFile{"1", "defaults\n retries 1\n.if 0"}, ConfigFile{"2", " retries 2\nbackend b"}};
   const Configuration config = Configuration::read(files, {});
