@@ -158,7 +158,8 @@ local function is_open(txn) return txn.res:may_recv() and (txn.f:bc_err() or 0) 
 -- Answers 502 to a request whose worker has closed the connection.
 local function answer_for_worker(txn)
   -- HAProxy itself handles a client that has left, and `timeout server`, which it measures with a clock of its own.
-  local timeout, waited = txn.f:cur_server_timeout() or 0, now_ms() - (txn:get_var("txn.shoal_sent_at") or now_ms())
+  local begun = txn:get_var("txn.shoal_sent_at") or txn:get_var("txn.shoal_yielded_at") or now_ms()
+  local timeout, waited = txn.f:cur_server_timeout() or 0, now_ms() - begun
   if not txn.req:may_recv() or (timeout > 0 and waited >= 0.95 * timeout) then return act.CONTINUE end
   local kind, body = "text/plain", "The server did not answer.\n"
   if page_502 ~= "" then kind, body = "text/html; charset=utf-8", page_502 end
@@ -167,28 +168,27 @@ local function answer_for_worker(txn)
 end
 
 -- Waits for the response to a request that must not be sent again, and answers 502 if the worker closes its connection
--- instead. The rule leaves out the first delivery of an idempotent request, which `retry-on` may repeat:
+-- instead. Without that, HAProxy repeats a request as often as `retries` allows, although that request may be what has
+-- killed the workers. In the end HAProxy often closes without an answer, so that browsers and curl send it again, even
+-- a POST. Failed connects do not come here, and keep all their retries.
 --
---   backend:  tcp-response inspect-delay 24d
---             tcp-response content lua.shoal_last_try unless { method GET HEAD OPTIONS TRACE PUT DELETE }
+-- In the shipped haproxy.cfg, the rules before this action do the waiting and set txn.shoal_sent_at, so Lua runs only
+-- if no response has come. The rules do not work in a `defaults` section.
+--
+-- The action can also do the waiting itself, for files that have only this rule:
+--
+--   backend:  tcp-response content lua.shoal_last_try unless { method GET HEAD OPTIONS TRACE PUT DELETE }
 --                     { var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }
 --
--- Without it, HAProxy repeats a request as often as `retries` allows, although that request may be what has killed the
--- workers. In the end HAProxy often closes without an answer, so that browsers and curl send it again, even a POST.
--- Failed connects do not come here, and keep all their retries. The rule does not work in a `defaults` section.
+-- It then does not notice a malformed response on HAProxy 2.6 and 3.0, and the request hangs.
 core.register_action("shoal_last_try", { "tcp-res" }, function(txn)
   if txn.f:status() then return act.CONTINUE end
   -- HAProxy neither repeats nor drops a POST that is the first of its connection, and counts its loss as the server's.
   local is_first = txn.f:http_first_req() -- 2.6 gives a number.
   if (is_first == true or is_first == 1) and not txn:get_var("txn.shoal_tries") then return act.CONTINUE end
   if not is_open(txn) then return answer_for_worker(txn) end
-  txn:set_var("txn.shoal_sent_at", txn:get_var("txn.shoal_sent_at") or now_ms())
+  -- If the rules have stopped waiting on an open connection, the response is malformed, and HAProxy answers 502 itself.
+  if txn:get_var("txn.shoal_sent_at") then return act.CONTINUE end
+  txn:set_var("txn.shoal_yielded_at", txn:get_var("txn.shoal_yielded_at") or now_ms())
   return act.YIELD
-end)
-
--- For `shoal proxy`, whose rules do the waiting without Lua, and run this only if no response has come. If the
--- connection is still open, the worker has sent something malformed, for which HAProxy answers 502 itself.
-core.register_action("shoal_no_response", { "tcp-res" }, function(txn)
-  if txn.f:status() or is_open(txn) then return act.CONTINUE end
-  return answer_for_worker(txn)
 end)

@@ -39,7 +39,7 @@ struct HoldScript {
   // This is the path of the loaded script if it is an old version that releases waiting requests before the sidecar has
   // added all servers back after a HAProxy reload. Otherwise it is empty.
   std::string outdated{};
-  // This is true if the loaded script is too old to have the action `shoal_last_try`, which stops HAProxy from
+  // This is true if the loaded script is too old to have the current action `shoal_last_try`, which stops HAProxy from
   // resending a request that may have crashed a worker.
   bool lacks_last_try = false;
   // This is true if the loaded script makes requests wait even when HAProxy is close to its `maxconn`.

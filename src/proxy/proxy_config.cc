@@ -32,16 +32,6 @@ constexpr std::string_view kIsRouted = "{ var(txn.shoal_route) -m found }";
 // Reading a header means searching all of them, so the other rules use these two variables.
 constexpr std::string_view kReadHost =
     "http-request set-var(txn.shoal_host) req.fhdr(host),set-var(txn.shoal_authority),lower,field(1,:),rtrim(.)";
-// These rules do what haproxy::kLastTryRule does, but run Lua only if the worker has not answered. The condition
-// on `status` waits for the response, or for the end of the connection. It must not wait if the worker has already
-// reset the connection, which `bc_err` shows, because HAProxy would then never answer the request.
-constexpr std::string_view kLastTryWithoutLua =
-    "tcp-response content accept if { method GET HEAD OPTIONS TRACE PUT DELETE } "
-    "{ var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }\n"
-    "tcp-response content accept if { http_first_req } !{ var(txn.shoal_tries) -m found }\n"
-    "tcp-response content set-var(txn.shoal_sent_at,ifnotset) date(0,ms)\n"
-    "tcp-response content accept if !{ bc_err gt 0 } { status -m found }\n"
-    "tcp-response content lua.shoal_no_response";
 constexpr std::string_view kToWildcard = "var(txn.shoal_host),regsub(^[^.]+,*)";
 
 // Asking from Lua lets a request that is not the proxy's own continue in the same frontend. If it went to the sidecar
@@ -328,8 +318,9 @@ class ConfigText : private ConfigLines {
 
   void write_delivery_limit(std::string_view own_lines) {
     if (allows_last_try_ && !excludes_last_try(own_lines)) {
-      line({haproxy::kLastTryDelay});
-      block(kLastTryWithoutLua);
+      lines({haproxy::kLastTryDelay, haproxy::kLastTryException});
+      block(haproxy::kLastTryWait);
+      line({haproxy::kLastTryRule});
     } else if (!mentions(lines_for(lines_, "defaults"), "retries")) {
       line({"retries 1"});
     }

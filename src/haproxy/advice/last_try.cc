@@ -4,6 +4,11 @@
 
 namespace shoal::haproxy {
 
+bool is_last_try_rule(const ConfigLine& line) {
+  return line.starts_with("tcp-response content") &&
+         (line.mentions("shoal_") || kLastTryWait.ends_with("\n" + line.text()));
+}
+
 LastTry::LastTry(const ConfigReview& review) : review_(review) {
   for (const ConfigSection& section : review.config.sections()) {
     for (const ConfigLine* line : review.lines_of(section)) {
@@ -27,7 +32,7 @@ std::string LastTry::obstacle_in(const ReviewedBackend& backend) const {
   // shoal's retry-limiting rule (kLastTryRule) needs a long `inspect-delay`, which would also apply to the operator's
   // own `tcp-response` rules.
   for (const ConfigLine* line : review_.config.find_all(*backend.section, "tcp-response")) {
-    if (line->text() != kLastTryDelay && !line->mentions("lua.shoal_last_try")) return "beside `tcp-response`";
+    if (line->text() != kLastTryDelay && !is_last_try_rule(*line)) return "beside `tcp-response`";
   }
   return {};
 }

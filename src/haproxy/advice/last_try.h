@@ -11,6 +11,9 @@
 
 namespace shoal::haproxy {
 
+/// Returns true for the `tcp-response content` rules that make up the last try, in its present or an earlier form.
+[[nodiscard]] bool is_last_try_rule(const ConfigLine& line);
+
 /// The constructor scans every section once and caches the result, because thousands of backends may share a frontend.
 class LastTry {
  public:

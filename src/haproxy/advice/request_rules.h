@@ -24,14 +24,28 @@ inline constexpr std::string_view kUpgradeGuard =
     "http-request del-header ^(upgrade|connection|http2-settings)$ -m reg"
     " if { req.fhdr(upgrade) -i -m reg (^|[^a-z0-9])(h2|http/|tls/) }";
 
-/// Together, kLastTryDelay and kLastTryRule let an idempotent request reach at most two workers, and any other request
-/// one, regardless of `retries`. On the last allowed attempt, the rule waits for the worker's response, and answers 502
-/// if the worker closes the connection instead (see packaging/hold.lua). `inspect-delay` would cut that wait short, so
-/// it is set close to HAProxy's maximum of 2^31 ms. The two lines do not work in a `defaults` section.
+/// Together, these lines let an idempotent request reach at most two workers, and any other request one, regardless of
+/// `retries`. They do not work in a `defaults` section.
+///
+/// On the last allowed attempt, kLastTryWait waits for the worker's response or for the end of the connection.
+/// `inspect-delay` would cut that wait short, so it is set close to HAProxy's maximum of 2^31 ms. kLastTryRule runs
+/// only if no response has come, and answers 502 if the worker has closed the connection (see packaging/hold.lua).
 inline constexpr std::string_view kLastTryDelay = "tcp-response inspect-delay 24d";
-inline constexpr std::string_view kLastTryRule =
-    "tcp-response content lua.shoal_last_try unless { method GET HEAD OPTIONS TRACE PUT DELETE } "
+inline constexpr std::string_view kLastTryRule = "tcp-response content lua.shoal_last_try";
+/// Matches the first delivery of a request, and counts each delivery.
+inline constexpr std::string_view kIsFirstTry =
     "{ var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }";
+/// The first rule excepts the first delivery of an idempotent request, and kLastTryWait has the rules that follow it.
+inline constexpr std::string_view kLastTryException =
+    "tcp-response content accept if { method GET HEAD OPTIONS TRACE PUT DELETE } "
+    "{ var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }";
+/// The condition on `status` does the waiting, because Lua cannot tell a malformed response from one that has yet to
+/// come. It must not wait if the worker has already reset the connection, which `bc_err` shows, because HAProxy would
+/// then never answer the request.
+inline constexpr std::string_view kLastTryWait =
+    "tcp-response content accept if { http_first_req } !{ var(txn.shoal_tries) -m found }\n"
+    "tcp-response content set-var(txn.shoal_sent_at,ifnotset) date(0,ms)\n"
+    "tcp-response content accept if !{ bc_err gt 0 } { status -m found }";
 
 /// Given the first two words of a haproxy.cfg line, returns the keyword that enables a filter (such as compression or a
 /// cache), or an empty string. kLastTryRule must not be combined with a filter, because a request would hang when the

@@ -7,7 +7,7 @@
 namespace shoal::doctor::hold_script_test {
 namespace {
 
-constexpr const char* kCurrent = "shoal_hold proc.shoal_hold_until shoal_last_try proc.shoal_maxconn";
+constexpr const char* kCurrent = "shoal_hold proc.shoal_hold_until txn.shoal_yielded_at proc.shoal_maxconn";
 
 struct Disk : ScriptFiles {
   virtual ~Disk() = default;

@@ -88,7 +88,7 @@ TEST_CASE("hard-stop-after allows a day, or the file's longest timeout") {
   expect(plain + "  timeout tunnel 0\n", {"hard-stop-after 24h"});
 }
 
-TEST_CASE("a patch adds at most four lines to a backend, and the others once") {
+TEST_CASE("a patch adds at most eight lines to a backend, and the others once") {
   std::string text = global + defaults + frontend;
   PatchInputs inputs = inputs_for("");
   inputs.targets[0].to_fill.clear();
@@ -110,8 +110,8 @@ TEST_CASE("a patch adds at most four lines to a backend, and the others once") {
   std::size_t most = 0;
   for (const std::string& name : inputs.targets[0].to_fill)
     most = std::max(most, after.backend(name)->lines.size() - before.backend(name)->lines.size());
-  CHECK(most == 4);
-  CHECK(patch.result.files[0].text.lines() < inputs.files[0].text.lines() + 4 * inputs.targets[0].to_fill.size() + 60);
+  CHECK(most == 8);
+  CHECK(patch.result.files[0].text.lines() < inputs.files[0].text.lines() + 8 * inputs.targets[0].to_fill.size() + 60);
   CHECK(patch.left.empty());
 }
 

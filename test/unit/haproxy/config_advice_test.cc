@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "base/rng.h"
+#include "haproxy/advice/request_rules.h"
 #include "haproxy/advice/shipped_rules.h"
 #include "support/source_path.h"
 
@@ -180,7 +181,7 @@ TEST_CASE("a backend that sends a request to more than two workers is reported")
   const std::string without = replaced(changed("tcp-response content"), "tcp-response inspect-delay 24d", "");
   const Change has_no_lua = [](SidecarUse& sidecar) { sidecar.has_lua = false; };
   const Change has_old_script = [](SidecarUse& sidecar) { sidecar.lacks_last_try = true; };
-  check_cases({{without, "`tcp-response content lua.shoal_last_try unless"},
+  check_cases({{without, "`tcp-response content lua.shoal_last_try`"},
                {without, "write `/usr/share/shoal/hold.lua` in place of `/etc/haproxy/hold.lua`", has_old_script},
                {without, "write `retries 1`", has_no_lua},
                {without + "tcp-response content accept\n", "write `retries 1`"},
@@ -191,6 +192,18 @@ TEST_CASE("a backend that sends a request to more than two workers is reported")
                // `defaults`.
                {replaced(without, "defaults shoal-http from common\n", "defaults shoal-http from common\n" + last_try),
                 "more than two workers"}});
+}
+
+TEST_CASE("a last try that hangs after a malformed response is reported") {
+  const std::string old = changed("tcp-response content") +
+                          "tcp-response content lua.shoal_last_try unless { method GET } " + std::string(kIsFirstTry) +
+                          "\n";
+  const Change has_old_script = [](SidecarUse& sidecar) { sidecar.lacks_last_try = true; };
+  check_cases({{old, "write `tcp-response content accept if { method GET } { var("},
+               {old, "", [](SidecarUse& sidecar) { sidecar.version = "3.4.7"; }},
+               // The new `accept` rules would skip the operator's rule.
+               {old + "tcp-response content reject if FALSE\n", ""},
+               {packaged(), "write `/usr/share/shoal/hold.lua` in place of", has_old_script}});
 }
 
 TEST_CASE("the last try is neither advised nor left beside a filter") {

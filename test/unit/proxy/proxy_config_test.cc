@@ -84,12 +84,12 @@ TEST_CASE("Only the proxy's own challenges skip the user's rules, unless HAProxy
 }
 
 TEST_CASE("A request reaches at most two workers, also beside a user's own tcp-response rules") {
-  CHECK(contains(section(text_of({}), "backend web "), "lua.shoal_no_response"));
+  CHECK(contains(section(text_of({}), "backend web "), "lua.shoal_last_try"));
   CHECK_FALSE(contains(text_of({}), "retries 1"));
   const std::string text = text_of({{"backend.api", "tcp-response inspect-delay 1s"}});
   CHECK_FALSE(contains(section(text, "backend api "), "inspect-delay 24d"));
   CHECK(contains(section(text, "backend api "), "retries 1"));
-  CHECK(contains(section(text, "backend web "), "lua.shoal_no_response"));
+  CHECK(contains(section(text, "backend web "), "lua.shoal_last_try"));
   CHECK_FALSE(contains(section(text, "backend web "), "retries 1"));
 }
 
@@ -97,12 +97,12 @@ TEST_CASE("A filter takes the last try from the backends whose requests pass it"
   for (const char* place : {"defaults", "frontend", "backend", "backend.web"}) {
     for (const char* filter : {"compression algo gzip", "\thttp-request  cache-use pages", "filter bwlim-out a"}) {
       const std::string text = text_of({{place, filter}});
-      CHECK_FALSE(contains(section(text, "backend web "), "lua.shoal_no_response"));
+      CHECK_FALSE(contains(section(text, "backend web "), "lua.shoal_last_try"));
       CHECK(contains(section(text, "backend web "), "retries 1"));
-      CHECK(contains(section(text, "backend api "), "lua.shoal_no_response") == (std::string(place) == "backend.web"));
+      CHECK(contains(section(text, "backend api "), "lua.shoal_last_try") == (std::string(place) == "backend.web"));
     }
   }
-  CHECK(contains(text_of({{"frontend", "# compression algo gzip"}}), "lua.shoal_no_response"));
+  CHECK(contains(text_of({{"frontend", "# compression algo gzip"}}), "lua.shoal_last_try"));
 }
 
 TEST_CASE("A user's use_backend comes behind every http-request and before the routes, with its condition whole") {

@@ -106,12 +106,53 @@ def test_a_haproxy_set_up_as_doctor_advises_retries_idempotent_methods_only(scen
 def test_doctor_mends_the_retries_and_the_script_of_an_earlier_release(scene):
     haproxy, script = HAProxy(scene), pathlib.Path(scene.path("hold.lua"))
     config = pathlib.Path(haproxy.config)
-    script.write_text(pathlib.Path(ROOT, "packaging", "hold.lua").read_text().partition("\n-- Waits for the resp")[0])
+    script.write_text(pathlib.Path(ROOT, "packaging", "hold.lua").read_text().partition("\n-- If a worker resets")[0])
     text = re.sub(r"(?m)^ *(tcp-response|http-request set-header Connection) .*\n", "", config.read_text())
     text = re.sub(r"(?m)^( *lua-load) \S+", rf"\1 {script}", text)
     config.write_text(text.replace("conn-failure empty-response", "conn-failure empty-response response-timeout"))
     patch(haproxy)
     check_runs(haproxy)
+
+
+def with_earlier_last_try(haproxy):
+    """Replaces the shipped rules with the single rule of earlier releases."""
+    config = pathlib.Path(haproxy.config)
+    text = re.sub(r"(?m)^( *tcp-response content) accept if (\{ method .*)\n", r"\1 lua.shoal_last_try unless \2\n",
+                  config.read_text())
+    config.write_text(re.sub(r"(?m)^ *tcp-response content (?!lua.shoal_last_try unless).*\n", "", text))
+    return haproxy
+
+
+@test(seconds=60)
+def test_the_last_try_of_an_earlier_release_works_with_the_new_script(scene):
+    check_runs(with_earlier_last_try(HAProxy(scene)))
+
+
+class MalformedWorker(FailingWorker):
+    """Sends a response that HAProxy cannot parse, and keeps the connection open."""
+
+    def finish_request(self, request, client_address):
+        self.runs.append(request.recv(65536))
+        request.sendall(b"HTTP/1.1 200 OK\r\ncontent-length: many\r\n\r\n")
+        with contextlib.suppress(ConnectionResetError):
+            request.recv(1)
+
+
+@test(seconds=90)
+def test_a_malformed_response_to_a_post_gets_502_as_packaged_or_as_doctor_advises(scene):
+    fresh, earlier = HAProxy(scene, "fresh"), with_earlier_last_try(HAProxy(scene, "earlier"))
+    # The second file loses a line too, so that there is a patch even if this HAProxy needs no new last try.
+    for haproxy, lines in ((fresh, "tcp-response"), (earlier, "hard-stop-after")):
+        config = pathlib.Path(haproxy.config)
+        config.write_text(re.sub(rf"(?m)^ *{lines} .*\n", "", config.read_text()))
+        patch(haproxy)
+    for haproxy in (HAProxy(scene), fresh, earlier):
+        worker = MalformedWorker()
+        with open(haproxy.config, "a", encoding="utf-8") as f:
+            f.write(f"    server malformed 127.0.0.1:{worker.server_address[1]}\n")
+        haproxy.start()
+        status = curl(haproxy, "/", "-X", "POST")
+        check((status, len(worker.runs)) == ("502", 1), f"{haproxy.name}: {status} after {len(worker.runs)} runs")
 
 
 @test(seconds=90)
