@@ -1,5 +1,6 @@
 // Checks that session persistence by cookies, stick tables and hashing works with the servers that shoal manages.
 #include "haproxy/advice/config_review.h"
+#include "haproxy/advice/cookie_routes.h"
 #include "haproxy/config/backend_settings.h"
 #include "haproxy/faults.h"
 #include "haproxy/words.h"
@@ -20,6 +21,13 @@ constexpr AdviceText kNoCookieValues = {Severity::kWarning,
 constexpr AdviceText kSlotsLackCookies = {Severity::kWarning,
                                           "the slots of the backend %0 do not each have a `cookie` value of their own",
                                           "cookie persistence does not work"};
+constexpr AdviceText kRoutesByCookie = {
+    Severity::kError, "`%1` in %0 depends on the value of the `cookie` %2, which tasks in the backend %3 do not have",
+    "a task's value is a hash of its address, so the requests of its clients can go to the wrong backend",
+    "no patch is safe, so keep the `server` lines of %3 and start no tasks there until the rule reads another cookie, "
+    "such as one from `http-after-response add-header Set-Cookie \"BACKEND=%[be_name]; Path=/\"`"};
+constexpr const char* kValueIsInUse =
+    "a rule depends on this cookie's value, so give each server a value of its own that the rule accepts";
 constexpr AdviceText kSticksToOneStart = {
     Severity::kWarning, "a task of the backend %0 was restarted at its address, and `stick` leads to its old server",
     "its clients are rebalanced at each such restart",
@@ -52,14 +60,20 @@ void make_cookie_dynamic(Fix fix, const ConfigReview& review, const ReviewedBack
   fix.write(section, "dynamic-cookie-key shoal").note("choose another key if the workers' addresses are secret");
 }
 
-void review_cookie(ConfigReview& review, const ReviewedBackend& backend, const ConfigLine& cookie) {
+void review_cookie(ConfigReview& review, const ReviewedBackend& backend, const ConfigLine& cookie,
+                   const CookieRoutes& routes) {
   const ConfigSection& section = *backend.section;
   const ServerLine* const in_file = backend.in_file;
   const std::string modes = cookie.text(2);
   const bool has_value = in_file != nullptr && in_file->words.has("cookie");
   const bool is_dynamic = has_dynamic_cookie(review.config, section);
   const auto report = [&](const AdviceText& text, const ConfigLine& line) {
-    make_cookie_dynamic(review.report(text, section, line), review, backend, cookie);
+    Fix fix = review.report(text, section, line);
+    if (has_value && routes.reads(cookie.word(1))) {
+      fix.note(kValueIsInUse);
+    } else {
+      make_cookie_dynamic(fix, review, backend, cookie);
+    }
   };
   if (review.sidecar.reloads_for_changes) {
     if (in_file != nullptr && !has_value && !is_dynamic) report(kNoCookieValues, cookie);
@@ -90,13 +104,13 @@ void review_forced_persistence(ConfigReview& review, const ConfigSection& sectio
   }
 }
 
-void review_bound_clients(ConfigReview& review, const ReviewedBackend& backend) {
+void review_bound_clients(ConfigReview& review, const ReviewedBackend& backend, const CookieRoutes& routes) {
   const ConfigSection& section = *backend.section;
   const ConfigLine* const cookie = backend.is_http ? review.config.find(section, "cookie") : nullptr;
   const ConfigLine* const stick = review.config.find(section, "stick");
   const ConfigLine* const table = review.config.find(section, "stick-table");
   const bool has_peers = table != nullptr && !word_after(*table, "peers").empty();
-  if (cookie != nullptr) review_cookie(review, backend, *cookie);
+  if (cookie != nullptr) review_cookie(review, backend, *cookie, routes);
   if (cookie != nullptr || stick != nullptr || review.config.find(section, "persist") != nullptr)
     review_forced_persistence(review, section);
   if (stick != nullptr && backend.use->has_restarted_task) review.report(kSticksToOneStart, section, *stick);
@@ -123,9 +137,15 @@ void review_hash_keys(ConfigReview& review, const ReviewedBackend& backend) {
 }  // namespace
 
 void review_persistence(ConfigReview& review) {
+  const CookieRoutes routes(review);
+  for (const CookieRoute& route : routes.broken()) {
+    AdviceText text = kRoutesByCookie;
+    if (!route.is_certain) text.severity = Severity::kWarning;
+    review.report(text, *route.section, *route.line, {route.line->word(0), route.cookie, route.backend->section->name});
+  }
   for (const ReviewedBackend& backend : review.backends) {
     if (backend.use == nullptr) continue;
-    review_bound_clients(review, backend);
+    review_bound_clients(review, backend, routes);
     review_hash_keys(review, backend);
   }
 }

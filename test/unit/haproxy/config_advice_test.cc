@@ -479,6 +479,34 @@ TEST_CASE("persistence that does not work with shoal's servers is reported") {
   });
 }
 
+TEST_CASE("a rule that depends on a server's cookie value is reported") {
+  const auto routed = [](const std::string& lines) {
+    return with_frontend(
+        lines, with("cookie S insert\nbackend old\nretry-on none\ncookie S insert\nserver o o:1 cookie old1"));
+  };
+  const std::string broken = "depends on the value of the `cookie` S, which tasks in the backend shoal do not have";
+  for (const char* lines :
+       {"use_backend shoal if { req.cook(S) a b }", "acl mine cook_beg(S) -i A", "acl mine req.cook(S) old1 a",
+        "use_backend old unless !{ hdr_sub(Cookie) S=a }", "acl mine req.cook(S) -f /values",
+        "acl mine cook(S) -m reg ^a", "use_backend %[req.cook(S),map(/values,shoal)]",
+        "acl mine req.cook(S),map(/values) -m found",
+        "http-request set-var(txn.s) req.cook(S)\nuse_backend shoal if { var(txn.s) -m str a }"})
+    check_cases({{routed(lines), broken}});
+  for (const char* lines :
+       {"use_backend old if { req.cook(S) old1 }", "use_backend old if { req.cook(S) -m beg old }",
+        "use_backend old if { hdr_sub(cookie) S=old }", "acl has req.cook(S) -m found", "acl has req.cook_cnt(S) gt 0",
+        "acl has hdr_sub(cookie) S=", "acl other req.cook(T) a", "acl other hdr_sub(cookie) XS=a",
+        "http-request capture req.cook(S) len 9", "http-request set-var(txn.s) req.cook(S)"})
+    check_cases({{routed(lines), ""}});
+  const std::string rule = "use_backend shoal if { req.cook(S) a }";
+  const std::string slots = "cookie S insert\nserver-template shoal- 9 127.0.0.1:1 disabled cookie a";
+  check_cases(
+      {{with_frontend(rule, with("cookie S insert\nserver shoal-1 127.0.0.1:1 disabled cookie a")), "", uses_slots},
+       {with_frontend(rule, with(slots)), "of their own; a rule depends on this cookie's value", uses_slots},
+       {with_frontend(rule, with("cookie S insert\nserver a a:1 weight 100 cookie a")), broken,
+        [](SidecarUse& sidecar) { sidecar.backends[0].replaces_servers = true; }}});
+}
+
 TEST_CASE("slots that a reload changes are reported") {
   const std::string state = "load-server-state-from-file global\n";
   check_cases({
