@@ -13,6 +13,7 @@ haproxy_sources = files(
   'advice/retry_guard.cc', 'advice/server_counts.cc', 'advice/shipped_rules.cc',
   'advice/added_lines.cc', 'advice/config_advice_connection_limits.cc', 'advice/config_advice_idle_clients.cc',
   'advice/config_advice_guards.cc', 'advice/last_try.cc', 'advice/shared_defaults.cc',
+  'advice/client_needs.cc',
   'advice/cookie_routes.cc',
   'config/config_check.cc', 'config/reduced_options.cc', 'runtime/reply_texts.cc',
 )

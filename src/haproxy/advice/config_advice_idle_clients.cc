@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "haproxy/advice/client_needs.h"
 #include "haproxy/advice/config_review.h"
 #include "haproxy/words.h"
 
@@ -31,27 +32,11 @@ std::uint64_t idle_milliseconds(const ConfigReview& review, const ConfigSection&
   return client == 0 || between_requests == 0 ? client + between_requests : std::min(client, between_requests);
 }
 
-/// Returns true if `word` has a sample fetch for state that is lost when a request is handed over, such as the client's
-/// TLS session, the original frontend, or a variable that a rule has set.
-bool reads_old_process(std::string_view word) {
-  for (const std::string_view fetch : {"ssl_fc", "ssl_c_", "fc_", "fe_", "so_", "sc0_", "sc1_", "sc2_", "sc_",
-                                       "capture.", "unique-id", "var(txn.", "var(req.", "var(sess."}) {
-    for (std::size_t at = 0; (at = word.find(fetch, at)) != std::string_view::npos; ++at) {
-      const bool begins_name = at == 0 || word[at - 1] == '[' || word[at - 1] == ',';
-      if (begins_name && !word.substr(at + fetch.size()).starts_with("shoal_")) return true;
-    }
-  }
-  return false;
-}
-
 class IdleClientReview {
  public:
-  explicit IdleClientReview(ConfigReview& review) : review_(review) {
+  explicit IdleClientReview(ConfigReview& review) : review_(review), client_needs_(review) {
     for (const ConfigSection& section : review.config.sections()) {
-      for (const ConfigLine* bind : review.config.find_all(section, "bind")) {
-        binds_.insert(socket_key(bind->word(1)));
-        has_tls_clients_ |= !word_after(*bind, "crt").empty() || !word_after(*bind, "crt-list").empty();
-      }
+      for (const ConfigLine* bind : review.config.find_all(section, "bind")) binds_.insert(socket_key(bind->word(1)));
     }
     std::string for_computed_names;
     for (const ReviewedBackend& backend : review.backends) {
@@ -70,9 +55,7 @@ class IdleClientReview {
     if (review_.value(frontend, "mode") != "http" || std::any_of(lines.begin(), lines.end(), decides) ||
         review_.config.find(frontend, "option httpclose") != nullptr)
       return;
-    // If shoal reloads HAProxy for every change of tasks, add the option even if the old process may serve some
-    // requests incorrectly. Reloads are then so frequent that closing idle connections each time is the greater harm.
-    const std::string obstacle = review_.sidecar.reloads_for_changes ? "" : obstacle_for(frontend);
+    const std::string obstacle = obstacle_for(frontend);
     if (!obstacle.empty()) return review_.hint(kIdleCloseHasItsPrice, frontend, {obstacle});
     review_.report(kNoIdleClose, frontend, frontend.header).write(frontend, "option idle-close-on-response");
   }
@@ -86,6 +69,7 @@ class IdleClientReview {
     // more than 5 minutes, we let the operator decide whether to accept that.
     constexpr std::uint64_t kIdleMsMax = 300'000;
     if (const auto found = obstacles_.find(&frontend); found != obstacles_.end()) return found->second;
+    if (review_.sidecar.reloads_for_changes) return {};
     if (const std::uint64_t idle = idle_milliseconds(review_, frontend); idle == 0 || idle > kIdleMsMax)
       return "for more than 5 minutes; with a shorter `timeout http-keep-alive` the patch adds it";
     return obstacle_in_rules(frontend);
@@ -93,13 +77,16 @@ class IdleClientReview {
 
   [[nodiscard]] std::string obstacle_in(const ReviewedBackend& backend) const {
     const ConfigSection& section = *backend.section;
+    const ClientNeed need = backend.use == nullptr ? ClientNeed() : client_needs_.of(backend);
+    // If shoal reloads HAProxy for every change of tasks, closing idle connections each time is the greater harm. The
+    // only obstacle then is a backend that gets no hand-over, because it would serve handed-over requests wrongly.
+    if (review_.sidecar.reloads_for_changes && need.kind != ClientNeed::Kind::kCorrectness) return {};
     if (backend.use == nullptr && has_own_servers(backend))
       return "which keeps the old `server` lines of the backend " + section.name + " and no longer checks them";
     if (backend.use != nullptr && review_.routes_elsewhere(section))
       return "and `listen " + section.name + "` cannot hand their requests over";
-    const std::string_view keyword = backend.use == nullptr ? "" : keyword_that_needs_client(section);
-    if (keyword.empty()) return obstacle_in_rules(section);
-    return concat({"and `", keyword, "` in the backend ", section.name,
+    if (need.kind == ClientNeed::Kind::kNone) return obstacle_in_rules(section);
+    return concat({"and `", need.keyword, "` in the backend ", section.name,
                    " needs the client's own connection, which a handed-over request lacks"});
   }
 
@@ -131,32 +118,9 @@ class IdleClientReview {
     return review_.backend(argument.substr(0, argument.find_first_of("/)")));
   }
 
-  /// Returns the keyword of a line that needs the client's original connection to choose a server or connect to it, or
-  /// an empty string. After a hand-over, the new process evaluates such lines without that connection.
-  [[nodiscard]] std::string_view keyword_that_needs_client(const ConfigSection& section) const {
-    constexpr std::string_view kChoosesOrConnects =
-        "acl balance stick use-server force-persist ignore-persist server server-template default-server source";
-    constexpr std::string_view kPassesTlsOn = "send-proxy-v2-ssl send-proxy-v2-ssl-cn proxy-v2-options";
-    std::set<std::string_view> acls;
-    const auto needs_client = [&](std::string_view word) {
-      return reads_old_process(word) || (has_tls_clients_ && is_one_of(word, kPassesTlsOn)) ||
-             acls.contains(word.substr(word.starts_with('!') ? 1 : 0));
-    };
-    for (const ConfigLine* line : review_.lines_of(section)) {
-      if (line->word(0) == "use-fcgi-app" && has_tls_clients_) return line->word(0);
-      if (!is_one_of(line->word(0), kChoosesOrConnects)) continue;
-      const bool begins_with_name = is_one_of(line->word(0), "acl use-server server server-template");
-      const auto first = line->words.begin() + (begins_with_name && line->words.size() > 1 ? 2 : 1);
-      if (std::none_of(first, line->words.end(), needs_client)) continue;
-      if (line->word(0) != "acl") return line->word(0);
-      acls.insert(line->word(1));
-    }
-    return {};
-  }
-
   ConfigReview& review_;
+  const ClientNeeds client_needs_;
   std::set<std::string> binds_;
-  bool has_tls_clients_ = false;
   // Maps a frontend to the first obstacle found in its backends.
   std::map<const ConfigSection*, std::string> obstacles_;
 };

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "haproxy/advice/client_needs.h"
 #include "haproxy/advice/config_review.h"
 #include "haproxy/advice/hand_over_socket.h"
 #include "haproxy/advice/shipped_rules.h"
@@ -42,6 +43,26 @@ constexpr AdviceText kRepeatsAddress = {
 constexpr AdviceText kRulesRunTwice = {Severity::kWarning,
                                        "rules of the backend %0 run again for a request that is handed over",
                                        "it can be rewritten twice, or redirected because the next process sees no TLS"};
+constexpr const char* kCannotHandOver =
+    "the backend %0 can have no hand-over, because `%1` needs the client's own connection";
+constexpr AdviceText kHandOverHasItsPrice = {
+    Severity::kInfo, kCannotHandOver, kFailsAtTwoReloads,
+    "the patch adds the hand-over if `%1` reads only the request and its addresses, as `sni req.hdr(host),field(1,:)` "
+    "does"};
+constexpr AdviceText kStrandsIdleClients = {
+    Severity::kWarning, kCannotHandOver, kUsesStaleServers,
+    "write `no option idle-close-on-response` into its frontends, or let `%1` read only the request and its addresses, "
+    "as `sni req.hdr(host),field(1,:)` does"};
+constexpr const char* kHandsOverWithoutClient =
+    "the backend %0 hands requests over, but `%1` needs the client's own connection";
+constexpr const char* kHowToKeepClient =
+    "let `%1` read only the request and its addresses, as `sni req.hdr(host),field(1,:)` does; or remove the backend's "
+    "hand-over, and write `no option idle-close-on-response` into its frontends";
+constexpr AdviceText kHandOverMisleads = {
+    Severity::kWarning, kHandsOverWithoutClient,
+    "after a reload a request can be served without the client's TLS name, certificate or variables", kHowToKeepClient};
+constexpr AdviceText kHandOverLosesAffinity = {Severity::kInfo, kHandsOverWithoutClient, kIdleClientStrays,
+                                               "let `%1` read only the request and its addresses"};
 constexpr std::string_view kFrontendHead =
     "# Receives the requests that a replaced HAProxy hands over. Never add a bind that clients can reach.\n"
     "frontend shoal-next";
@@ -127,7 +148,7 @@ struct HandOverNeeds {
 
 class OldProcessReview {
  public:
-  explicit OldProcessReview(ConfigReview& review) : review_(review) {
+  explicit OldProcessReview(ConfigReview& review) : review_(review), client_needs_(review) {
     for (const ConfigSection& section : review.config.sections()) {
       const bool is_proxy = section.kind != SectionKind::kGlobal && section.kind != SectionKind::kOther;
       if (first_proxy_ == nullptr && is_proxy) first_proxy_ = &section;
@@ -154,6 +175,9 @@ class OldProcessReview {
       return review_.report({Severity::kWarning, seen, has_idle_clients ? kUsesStaleServers : kFailsAtTwoReloads},
                             section, line);
     };
+    const ClientNeed need = client_needs_.of(backend);
+    if (need.kind == ClientNeed::Kind::kCorrectness)
+      return report_client_need(backend, server == backend.servers.end() ? nullptr : &*server, need.keyword);
     if (server == backend.servers.end()) {
       Fix fix = report(decision == nullptr ? kLacksHandOver : kLacksHandOverServer, section.header);
       return write_hand_over(fix, backend, decision);
@@ -162,6 +186,7 @@ class OldProcessReview {
     if (decision != nullptr && backend.is_empty_at_start) check_dated_cookie(section);
     if (!backend.is_http) check_stand_ins(backend, rule);
     if (!has_idle_clients) return;
+    if (need.kind == ClientNeed::Kind::kAffinity) review_.hint(kHandOverLosesAffinity, section, {need.keyword});
     if (!rule.mentions("be_conn_free") || rule.mentions("||")) return check_existing(backend, rule);
     Fix fix = report(kHandsOverLate, rule);
     // A hand-over without txn.shoal_next has an older form, which runs the backend's rules in both processes. Remove
@@ -173,6 +198,29 @@ class OldProcessReview {
   }
 
  private:
+  /// Reports a backend that would serve a handed-over request wrongly. The patch gives it no hand-over, because a 503
+  /// in a rare race is better than a response from the wrong site. `hand_over` is null unless it has one already.
+  void report_client_need(const ReviewedBackend& backend, const ServerLine* hand_over, std::string_view keyword) {
+    const ConfigSection& section = *backend.section;
+    if (hand_over != nullptr) {
+      review_.report(kHandOverMisleads, section, *hand_over->line, {keyword});
+    } else if (backend.is_http && backend.has_idle_clients) {
+      review_.report(kStrandsIdleClients, section, section.header, {keyword});
+    } else {
+      review_.hint(kHandOverHasItsPrice, section, {keyword});
+    }
+  }
+
+  /// Returns the condition on which the old process hands an HTTP request over. If the request would lose its server
+  /// that way, the old process keeps it for as long as it has a server. Idle clients rule that out, because they can
+  /// outlast all of those servers.
+  [[nodiscard]] std::string_view condition_for(const ReviewedBackend& backend) const {
+    const ConfigLine* const decision = review_.config.find(*backend.section, "http-request set-var(txn.shoal_next)");
+    const bool keeps_requests = decision == nullptr && !backend.has_idle_clients &&
+                                client_needs_.of(backend).kind == ClientNeed::Kind::kAffinity;
+    return keeps_requests ? kIsStranded : kIsStale;
+  }
+
   [[nodiscard]] bool passes_cookies() const {
     return shared_ == nullptr || review_.config.find(*shared_, "http-request del-header Shoal-Cookie") != nullptr;
   }
@@ -185,7 +233,7 @@ class OldProcessReview {
     check_stick_table(section, decision);
     if (const auto exits = exits_without_cookies(review_, section); !exits.empty()) {
       Fix fix = review_.report(kLosesCookie, section, exits.front() != nullptr ? *exits.front() : section.header);
-      copy_cookies(fix, section);
+      copy_cookies(fix, backend);
       if (!passes_cookies() && !std::exchange(has_advised_cookies_, true)) pass_cookies(fix);
     }
     Fix once = review_.report(kRulesRunTwice, section, section.header);
@@ -262,13 +310,14 @@ class OldProcessReview {
   /// Adds rules that copy the Cookie header to Shoal-Cookie, because the old process strips the persistence cookie
   /// before it forwards a request. The copy can double the size of the headers, so the limit of 7,000 bytes keeps them
   /// within HAProxy's default buffer of 16 kB.
-  void copy_cookies(Fix& fix, const ConfigSection& section) const {
+  void copy_cookies(Fix& fix, const ReviewedBackend& backend) const {
+    const ConfigSection& section = *backend.section;
     const std::string copy = concat({"http-request set-header Shoal-Cookie %[req.fhdr(Cookie)] if ", kGoesToNext,
                                      " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 7000 }"});
     const std::vector<const ConfigLine*> exits = exits_without_cookies(review_, section);
     for (const ConfigLine* line : exits)
       line == nullptr ? fix.write_last(section, copy) : fix.write_above(review_.owner_of(*line, section), *line, copy);
-    const std::string ignore = concat({"ignore-persist if ", kIsStale});
+    const std::string ignore = concat({"ignore-persist if ", condition_for(backend)});
     if (!exits.empty() && review_.config.find(section, ignore) == nullptr) fix.write(section, ignore);
   }
 
@@ -287,12 +336,12 @@ class OldProcessReview {
     const ConfigLine* const bind = existing_bind(backend);
     if (bind != nullptr) socket.server = address_of(*bind);
     if (backend.is_http && decision == nullptr) {
-      write_request_rule(fix, section, concat({"http-request set-var(txn.shoal_next) be_name if ", kIsStale}));
+      write_request_rule(fix, section,
+                         concat({"http-request set-var(txn.shoal_next) be_name if ", condition_for(backend)}));
       write_request_rule(fix, section, concat({"http-request set-header Shoal-Backend %[be_name] if ", kGoesToNext}));
     }
     backend.is_http ? write_http_rules(fix, backend) : skip_content_rules(fix, section);
-    fix.write(section, concat({"use-server ", name, " if ",
-                               backend.is_http ? kGoesToNext : "{ stopping } { be_conn_free eq 0 }"}));
+    fix.write(section, concat({"use-server ", name, " if ", backend.is_http ? kGoesToNext : kIsStranded}));
     fix.write(section,
               concat({"server ", name, " ", socket.server, " ", kHandOverId,
                       " send-proxy-v2 weight 0 non-stick maxconn 1000", undo_defaults(backend.default_server)}));
@@ -434,10 +483,11 @@ class OldProcessReview {
     }
     skip_http_rules(fix, section);
     skip_content_rules(fix, section);
-    if (passes_cookies()) copy_cookies(fix, section);
+    if (passes_cookies()) copy_cookies(fix, backend);
   }
 
   ConfigReview& review_;
+  const ClientNeeds client_needs_;
   HandOverNeeds needs_;
   bool has_advised_cookies_ = false;
   // This is the first `defaults`, `frontend`, `backend` or `listen` section.

@@ -26,6 +26,8 @@ inline constexpr std::string_view kHasRoom = "{ be_conn lt 1000 }";
 /// proc.shoal_serve_until has passed. The sidecar extends that deadline while the process's servers are safe to use.
 inline constexpr std::string_view kIsStale =
     "{ stopping } !{ date(0,ms),sub(proc.shoal_serve_until) lt 0 } || { stopping } { be_conn_free eq 0 }";
+/// Matches when an old HAProxy process cannot serve a request itself, because the backend has no free server.
+inline constexpr std::string_view kIsStranded = "{ stopping } { be_conn_free eq 0 }";
 inline constexpr std::string_view kGoesToNext = "{ var(txn.shoal_next) -m found }";
 inline constexpr std::string_view kCameFromOld = "{ var(txn.shoal_backend) -m found }";
 /// This is the id of the server through which the hand-over forwards requests. Stick tables remember servers by id, so

@@ -203,6 +203,35 @@ TEST_CASE("idle clients stay with a replaced process only if it can serve them a
   CHECK(keeps("", "  acl tls ssl_fc\n  http-request deny if !tls\n"));
   CHECK(!keeps(tls, "  default-server send-proxy-v2-ssl\n"));
   CHECK(keeps(tls, "  default-server send-proxy-v2\n"));
+  CHECK(!keeps(tls, "", "[haproxy]\nserver_options = \"ssl verify none sni ssl_fc_sni\"\n"));
+  CHECK(!keeps("  option httpclose\n", ""));
+  CHECK(keeps("  option httpclose\n  option http-keep-alive\n", ""));
+  CHECK(keeps("  option httpclose\n  option http-server-close\n", ""));
+}
+
+TEST_CASE("a patch hands no request over that the new process would serve wrongly") {
+  const std::string sni = "  server a a:1 ssl verify none sni ssl_fc_sni\n";
+  expect(plain + sni, {"lua.shoal_hold", "~server next", "~shoal_next", "~left:"});
+  expect(plain + "  mode tcp\n" + sni, {"lua.shoal_hold", "~server next", "~left:"});
+  expect(global + defaults + frontend + "  option idle-close-on-response\nbackend web\n" + sni,
+         {"~server next", "left: the backend web can have no hand-over"});
+  expect(plain + "  stick-table type string size 1k\n  stick on ssl_fc_sni\n  cookie S insert\n",
+         {"be_name if { stopping } { be_conn_free eq 0 }", "server next", "~shoal_serve_until", "~left:"});
+}
+
+TEST_CASE("a patch does not write the pool-purge-delay that its hint advises against") {
+  expect(plain + "  default-server maxconn 50\n", {"server_options", "~pool-purge-delay"});
+  expect(plain + "  default-server tcp-ut 5s\n", {"server-template", "~pool-purge-delay"});
+  expect(plain + "  server a a:1 pool-purge-delay 1m\n", {"server_options", "pool-purge-delay 1m"});
+}
+
+TEST_CASE("a patch gives an earlier last try the rules that notice a malformed response") {
+  const std::string condition = "{ method GET } { var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }";
+  const std::string old =
+      "  tcp-response inspect-delay 24d\n  tcp-response content lua.shoal_last_try unless " + condition;
+  expect(inputs_for(plain + old + "\n", "", "2.6.20"),
+         {"accept if " + condition, "{ http_first_req }", "{ status -m found }\n",
+          "  tcp-response content lua.shoal_last_try\n", "~last_try unless", "~left:"});
 }
 
 TEST_CASE("a patch takes no retries away, and shortens no queue") {

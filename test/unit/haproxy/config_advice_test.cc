@@ -717,4 +717,36 @@ TEST_CASE("config advice: what a request would lose in a replaced process") {
   });
 }
 
+TEST_CASE("a hand-over that loses what the backend reads from the client's connection is reported") {
+  const auto findings = [](const std::string& text, const char* options) {
+    SidecarUse sidecar = sidecar_with({"shoal"});
+    set_options(sidecar, options);
+    const std::vector<ConfigAdvice> found = advise_for(with_frontend("bind :443 ssl crt /a", text), sidecar);
+    return std::count_if(found.begin(), found.end(), [](const ConfigAdvice& advice) {
+      return advice.seen.ends_with("needs the client's own connection");
+    });
+  };
+  for (const char* options : {"ssl sni ssl_fc_sni", "ssl sni var(txn.name)", "ssl sni str(),concat(,sess.name)",
+                              "pool-conn-name fe_name", "send-proxy-v2-ssl-cn", "proxy-v2-options crc32c,authority",
+                              "set-proxy-v2-tlv-fmt(0xE1) %[ssl_c_sha1,hex]", "set-proxy-v2-tlv-fmt(0xE1) %ID"})
+    CHECK(findings(packaged(), options) == 1);
+  for (const char* options : {"ssl sni req.hdr(host),field(1,:)", "ssl sni str(fe_name)", "proxy-v2-options crc32c",
+                              "send-proxy-v2-ssl no-send-proxy-v2-ssl", "set-proxy-v2-tlv-fmt(0xE1) %[src]"})
+    CHECK(findings(packaged(), options) == 0);
+  for (const char* lines : {"use-server a if { ssl_c_used }", "use-server %[ssl_fc_sni] if TRUE", "option forwarded",
+                            "acl tls ssl_fc\ntcp-response content reject if !tls", "use-fcgi-app php"})
+    CHECK(findings(with(lines), "check") == 1);
+  for (const char* lines : {"use-server fe_1 if LOCALHOST", "option forwarded for", "http-request deny if !{ ssl_fc }",
+                            "option forwarded\nno option forwarded"})
+    CHECK(findings(with(lines), "check") == 0);
+  // A rule above the shipped `allow` runs in the new process too.
+  const auto setting = [](const std::string& value) {
+    const std::string allow = "    http-request allow if";
+    return replaced(packaged(), allow, "http-request set-var(txn.name) " + value + "\n" + allow);
+  };
+  CHECK(findings(setting("req.hdr(host)"), "ssl sni var(txn.name)") == 0);
+  CHECK(findings(setting("ssl_fc_sni"), "ssl sni var(txn.name)") == 1);
+  CHECK(findings(with("http-request set-var(txn.name) req.hdr(host)"), "ssl sni var(txn.name)") == 1);
+}
+
 }  // namespace config_advice_test
