@@ -2,7 +2,7 @@
 
 Each file is built from traits, such as a small maxconn. The original and the patched file then go through the same
 stress scenarios, called ordeals. CI runs selected cases. test/long also runs all ordeals on each trait and on random
-mixtures of traits, and checks that the selected cases detect the known bugs of the release 6494ee9."""
+mixtures of traits, and checks that the selected cases detect the known bugs of earlier releases."""
 import os
 import pathlib
 import re
@@ -34,7 +34,17 @@ CHOSEN = {
     "the_clients_tls_name": ("client_tls", "idle_clients", "gets connection"),
     "a_frontends_variable": ("frontend_variable", "idle_clients", "another worker"),
 }
-SLOW = ("long_idle_clients", "a_patient_check", "a_queue_without_a_timeout")
+# The release d92c2c1a fails these cases, which have the same form.
+CHOSEN_LATER = {
+    "an_overridden_httpclose": ("close_then_keep_alive", "kept_connections", "closes a keep-alive connection"),
+    "httpclose_overridden_by_server_close": ("close_then_server_close", "kept_connections", "closes a keep-alive"),
+    "a_late_request_and_the_clients_tls_name": ("client_tls_on_lines", "late_requests", "late client gets connection"),
+    "a_late_request_and_the_proxy_protocol": ("client_tls_by_proxy_protocol", "late_requests", "late client gets conn"),
+    "a_late_request_and_a_frontends_variable": ("frontend_variable", "late_requests", "another worker"),
+    "a_route_by_a_servers_cookie": ("cookie_route", "returning_clients", "another backend"),
+}
+SLOW = ("long_idle_clients", "a_patient_check", "a_queue_without_a_timeout", "httpclose_overridden_by_server_close",
+        "a_late_request_and_the_proxy_protocol")
 # This configuration is typical for HAProxy's official image, which starts HAProxy as an unprivileged user.
 WITHOUT_SOCKET = """global
     httpclient.ssl.verify none
@@ -76,20 +86,21 @@ def case(traits, ordeals):
     return run
 
 
-def released_case(traits, ordeal, harm):
+def released_case(traits, ordeal, harm, release):
     def run(scene):
-        faults = faults_of(scene, traits, [ordeal], program_of("6494ee9"))
+        faults = faults_of(scene, traits, [ordeal], program_of(release))
         check(any(harm in fault for fault in faults), f"`{harm}` is not among {faults}")
     return run
 
 
 def add_cases():
-    for name, (traits, ordeal, harm) in CHOSEN.items():
+    for name, (traits, ordeal, harm) in (CHOSEN | CHOSEN_LATER).items():
         add(f"patch_is_no_worse_with_{name}", case(traits.split(), [ordeal]),
             home="long-twin" if name in SLOW else None)
         if harm:
-            add(f"finds_that_the_released_patch_is_worse_with_{name}", released_case(traits.split(), ordeal, harm),
-                home="long-twin", needs_released=True)
+            release = "6494ee9" if name in CHOSEN else "d92c2c1a"
+            add(f"finds_that_the_released_patch_is_worse_with_{name}",
+                released_case(traits.split(), ordeal, harm, release), home="long-twin", needs_released=True)
     for trait in TRAITS:
         add(f"patch_is_nowhere_worse_with_the_trait_{trait}", case([trait], ALL_ORDEALS), home="long-twin")
     for number in range(MIXTURES):

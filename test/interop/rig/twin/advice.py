@@ -33,6 +33,9 @@ class Advice:
     def __init__(self, pair, patience, spoil=None):
         self.pair, self.example, self.patience, self._spoil = pair, pair.example, patience, spoil
         self._config = pathlib.Path(pair.shoal.config)
+        self._plain_words = ("--backend", POOL, "--backend", SECOND, self._config.name)
+        self.said = ""  # This is what doctor printed on stderr when it patched a plain file.
+        self.keeps_lines = False
 
     def _run(self, *argv, stdin=""):
         return subprocess.run(argv, input=stdin, cwd=self.pair.scene.dir, env=CLEAN, capture_output=True, text=True,
@@ -77,13 +80,20 @@ class Advice:
 
     def patch_plain_file(self, keeps_lines=False):
         """Patches a haproxy.cfg that was written without shoal, before any process starts. Unless `keeps_lines` is set,
-        it then removes the `server` lines that tasks will replace."""
-        words = ("--backend", POOL, "--backend", SECOND, self._config.name)
-        faults = self._apply(self._doctor("--diff", *words)) + self._second_diff(*words)
-        if not keeps_lines:
+        or doctor advises against it, it then removes the `server` lines that tasks will replace."""
+        diff = self._doctor("--diff", *self._plain_words)
+        faults = self._apply(diff) + self._second_diff(*self._plain_words)
+        self.said, self.keeps_lines = diff.stderr, keeps_lines or "so keep the `server` lines" in diff.stderr
+        if not self.keeps_lines:
             text = re.sub(rf"(?m)^ *server [{TASKS}{SECOND_TASK}] .*\n", "", self._config.read_text("utf-8"))
             self._config.write_text(text, "utf-8")
         return faults
+
+    def check_lasting_reasons(self):
+        """Checks that doctor does not add the lines that it has left out, now that the `server` lines are gone."""
+        added = re.findall(r"(?m)^\+ *(option idle-close-on-response|server next)",
+                           self._doctor("--diff", *self._plain_words).stdout)
+        return [f"without the `server` lines, doctor adds `{line}`" for line in added]
 
     def check_findings(self, verdict):
         """Checks that doctor reports the HAProxy keyword under test if `verdict` is REPORTED. If `verdict` is SAME, the

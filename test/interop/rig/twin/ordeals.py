@@ -29,15 +29,34 @@ class Visitor(Client):
         super().__init__(side, key, port=int(side.fill("{peer_port}")) if uses_tls else None)
         self._host, self._uses_tls = host, uses_tls
 
-    def visit(self):
-        """Sends a request. Returns the worker's name or the error status, and what the worker and the client saw."""
-        if self.http.sock and select.select([self.http.sock], [], [], 0)[0]:
-            self.http.close()
-        if not self.http.sock and self._uses_tls:
+    def connect(self):
+        self.http.connect()
+        if self._uses_tls:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-            self.http.connect()
             self.http.sock = context.wrap_socket(self.http.sock, server_hostname=HOSTNAME)
+
+    def is_cut_off(self, seconds=0):
+        """Returns true if HAProxy closes the connection within `seconds`, although no response has announced that."""
+        sock = self.http.sock
+        if not sock or not select.select([sock], [], [], seconds)[0]:
+            return False
+        sock.setblocking(False)
+        try:
+            return not sock.recv(1)
+        except ssl.SSLWantReadError:  # HAProxy has only sent a session ticket.
+            return False
+        except OSError:
+            return True
+        finally:
+            sock.settimeout(self.http.timeout)
+
+    def visit(self):
+        """Sends a request. Returns the worker's name or the error status, and what the worker and the client saw."""
+        if self.is_cut_off():
+            self.http.close()
+        if not self.http.sock:
+            self.connect()
         answer = self.ask(headers={"Host": self._host})
         return answer.outcome, described([answer])
 
@@ -46,15 +65,17 @@ class Trial:
     """Runs ordeals against both HAProxies. Each ordeal must leave the tasks a, b and c serving when it ends."""
 
     def __init__(self, scene, traits, binary, keeps_lines=False):
-        """Starts both sides. With `keeps_lines`, shoal's side keeps its `server` lines and no task is started."""
+        """Starts both sides. With `keeps_lines`, or if doctor says so, shoal's side keeps its `server` lines and no
+        task is started."""
         self.file = WholeFile(traits)
         self.pair = pair = Pair(scene, EXAMPLES["shipped"], PLAIN, binary, self.file)
         self.farm = pair.farm
-        self.faults = Advice(pair, 30).patch_plain_file(keeps_lines)
+        self.advice = Advice(pair, 30)
+        self.faults = self.advice.patch_plain_file(keeps_lines) + self.advice.check_lasting_reasons()
         for side in pair.sides:
             side.start()
         pair.sidecar.start().log.wait_for('"event":"HAProxy connected"', 20)
-        for name in "" if keeps_lines else SECOND_TASK + "abc":
+        for name in "" if self.advice.keeps_lines else SECOND_TASK + "abc":
             pair.start_task(name)
         for side in pair.sides:
             self._wait_until_serving(side)
@@ -116,11 +137,16 @@ class Trial:
         harms = set()
         for visitor, newcomer in list(zip(visitors, self._visitors(side)))[chosen]:
             with visitor, newcomer:
-                (worker, seen), (expected_worker, expected) = visitor.visit(), newcomer.visit()
-            harms |= {f"an idle client gets {what} {sorted(seen[what] - expected[what])}"
-                      for what in seen if seen[what] != expected[what]}
-            if self.file.has("balance hash") and worker != expected_worker:
-                harms.add("an idle client reaches another worker")
+                harms |= self._differences("an idle client", visitor.visit(), newcomer.visit())
+        return harms
+
+    def _differences(self, who, visit, expected_visit):
+        """Compares two results of Visitor.visit."""
+        (worker, seen), (expected_worker, expected) = visit, expected_visit
+        harms = {f"{who} gets {what} {sorted(seen[what] - expected[what])}"
+                 for what in seen if seen[what] != expected[what]}
+        if self.file.has("balance hash") and worker != expected_worker:
+            harms.add(f"{who} reaches another worker")
         return harms
 
     @contextlib.contextmanager
@@ -150,6 +176,43 @@ class Trial:
                 harms |= self._harms_of_idle(side, visitors, slice(1, None, 2))
             self._bring_back(side, "c")
         return harms
+
+    def kept_connections(self, side):
+        """Checks that a reload closes no keep-alive connection under a client, unless doctor has explained why it
+        leaves out the option for that. The original file has this fault too, so only shoal's side is checked."""
+        if side is self.pair.static or "has no `option idle-close-on-response`" in self.advice.said:
+            return set()
+        with self._visitors(side)[0] as visitor:
+            visitor.visit()
+            self._reload(side)
+            return {"a reload closes a keep-alive connection"} if visitor.is_cut_off(1) else set()
+
+    def late_requests(self, side):
+        """Checks clients that connect before a reload, as browsers do in advance, and send their first request after a
+        task has stopped. The old process keeps such connections even without `option idle-close-on-response`."""
+        visitors, expected = self._visitors(side), []
+        for visitor in visitors:
+            with visitor:
+                expected.append(visitor.visit())
+            visitor.connect()
+        with self._visitors(side)[0] as last:
+            last.visit()  # HAProxy has accepted the earlier connections once it has answered this one.
+        self._reload(side)
+        harms = self._take_out(side, "c")
+        for visitor, before in zip(visitors, expected):
+            with visitor:
+                harms |= self._differences("a late client", visitor.visit(), before)
+        self._bring_back(side, "c")
+        return harms
+
+    def returning_clients(self, side):
+        """Checks that a client of the second backend returns there by its cookie alone."""
+        with Client(side) as client:
+            cookie = client.ask(headers={"Host": SECOND}).cookie
+        with Client(side, cookie=cookie) as client:
+            outcome = client.ask().outcome
+        check(outcome == SECOND_TASK or side is self.pair.shoal, f"the original file sends the client to {outcome}")
+        return set() if outcome == SECOND_TASK else {"a client with a cookie reaches another backend"}
 
     def replaced_line(self, side):
         """Checks idle clients after a reload that replaces the second backend's only `server` line. No task may run."""
@@ -254,4 +317,4 @@ class Trial:
 
 
 ALL_ORDEALS = ("idle_clients", "many_reloads", "empty_backend", "some_errors", "failing_check", "two_dead_workers",
-               "long_queue")
+               "long_queue", "kept_connections", "late_requests")

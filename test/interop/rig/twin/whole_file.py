@@ -35,10 +35,13 @@ backend {POOL}
 
 """
 LEGACY_BACKEND = f"backend {LEGACY}; server s {{neighbour}} check"
+TLS_BIND = (r"bind \S+\{http_port\}.*", r"\g<0>\n    bind 127.0.0.1:{peer_port} ssl crt {pem}")
+COOKIE = "cookie SRV insert indirect"
 SORRY = f"backend sorry; http-request return status 418; {LEGACY_BACKEND}"
 
 # A trait can add lines to "global", "defaults", "frontend" or "backend", append whole "sections", and "edit" the file
-# with a (pattern, replacement).
+# with a (pattern, replacement). "second" has lines for the second backend, and "servers" has options for the `server`
+# lines of both backends, in which {name} is the server's name.
 TRAITS = {
     # These traits set low connection limits.
     "small_process": {"global": f"maxconn {LIMIT}"},
@@ -62,14 +65,23 @@ TRAITS = {
     "redispatch": {"defaults": "retries 1; option redispatch", "backend": "retries 3; option redispatch 1"},
     "compression": {"defaults": "compression algo gzip; option redispatch 1"},
     "server_close": {"defaults": "option http-server-close", "backend": "option http-keep-alive"},
+    "close_then_keep_alive": {"defaults": "option httpclose", "frontend": "option http-keep-alive"},
+    "close_then_server_close": {"defaults": "option httpclose", "frontend": "option http-server-close"},
+    "close_then_no_close": {"defaults": "option httpclose", "frontend": "no option httpclose"},
     "forwardfor": {"defaults": "option forwardfor", "backend": "option forwardfor header X-Rule"},
     "statistics": {"defaults": "stats uri /statistics"},
     "rules": {"backend": "http-request add-header x-rule first; http-response add-header x-rule second"},
     # These traits make the backend depend on data from the client's original connection.
-    "client_tls": {"edit": (r"bind \S+\{http_port\}.*", r"\g<0>\n    bind 127.0.0.1:{peer_port} ssl crt {pem}"),
-                   "backend": "default-server ssl verify none sni ssl_fc_sni"},
+    "client_tls": {"edit": TLS_BIND, "backend": "default-server ssl verify none sni ssl_fc_sni"},
+    "client_tls_on_lines": {"edit": TLS_BIND, "servers": "ssl verify none sni ssl_fc_sni"},
+    "client_tls_by_proxy_protocol": {"edit": TLS_BIND, "servers": "send-proxy-v2-ssl"},
     "frontend_variable": {"frontend": "http-request set-var(txn.key) req.hdr(x-key)",
                           "backend": "balance hash var(txn.key); hash-type consistent"},
+}
+# With these traits, tasks cannot replace the `server` lines, so the ordeals that stop a task do not apply.
+TRAITS_WITHOUT_TASKS = {
+    "cookie_route": {"frontend": f"use_backend {SECOND} if {{ req.cook(SRV) -m str value-{SECOND_TASK} }}",
+                     "backend": COOKIE, "second": COOKIE, "servers": "cookie value-{name}"},
 }
 
 
@@ -86,24 +98,28 @@ class WholeFile:
     """Builds a haproxy.cfg from trait names. An instance can be passed to `Pair` in place of the class `Files`."""
 
     def __init__(self, traits):
-        self.traits = traits
+        self.traits = [{**TRAITS, **TRAITS_WITHOUT_TASKS}[name] for name in traits]
 
     def __call__(self, _example, _way, farm, _seed):
         self.farm = farm
         return self
 
     def has(self, words):
-        return any(words in str(TRAITS[name]) for name in self.traits)
+        return any(words in str(trait) for trait in self.traits)
+
+    def _server(self, name):
+        options = [trait["servers"].replace("{name}", name) for trait in self.traits if "servers" in trait]
+        return " ".join(["server", name, self.farm.workers[name].address, "check", *options])
 
     def text(self, _shipped, _is_static, _state_file):
-        text, workers = BASE, self.farm.workers
-        for trait in map(TRAITS.get, self.traits):
+        text = BASE
+        for trait in self.traits:
             for place, header in (("global", "global"), ("defaults", "defaults"), ("frontend", "frontend www"),
-                                  ("backend", f"backend {POOL}")):
+                                  ("backend", f"backend {POOL}"), ("second", f"backend {SECOND}")):
                 text = add_lines(text, header, last=split(trait.get(place, "")))
             if "edit" in trait:
                 text = re.sub(*trait["edit"], text)
             text += re.sub(r"; (?!backend)", "\n    ", trait.get("sections", "")).replace("; ", "\n") + "\n"
-        text = add_lines(text, f"backend {SECOND}", last=[f"server {SECOND_TASK} {workers[SECOND_TASK].address} check"])
+        text = add_lines(text, f"backend {SECOND}", last=[self._server(SECOND_TASK)])
         return add_lines(text, f"backend {POOL}", last=[
-            f"server {name} {workers[name].address} check" + " disabled" * (name == "d") for name in "abcd"])
+            self._server(name) + " disabled" * (name == "d") for name in "abcd"])

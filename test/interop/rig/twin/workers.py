@@ -80,6 +80,8 @@ def read_proxy_header(connection):
     while rest:
         kind, length = struct.unpack("!BH", rest[:3])
         words.append(f"tlv {kind:#x}" + (f"={rest[3:3 + length].decode()}" if kind >= 0xE0 else ""))
+        if kind == 0x20 and rest[3] & 1:  # HAProxy sends this TLV for every client, and sets the flag for TLS.
+            words.append("client with TLS")
         rest = rest[3 + length:]
     return " ".join(words)
 
