@@ -75,7 +75,7 @@ SteerResult steer_one(const cli::SteerOptions& command, Client& client, const st
   const Result<cli::ControlReply> reply = client.send_to_each({client.socket()}, request::kSteer, body).front();
   is_lost = !reply.ok();
   if (is_lost) return {reply.error().message};
-  if (reply.value().status == 200) return {};
+  if (cli::is_confirmation(reply.value())) return {};
   const Error error = cli::error_in(reply.value());
   if (error.kind != ErrorKind::kStopping && !is_leaving_or_left(client, task)) return {error.message};
   if (command.wish != "ready") return {};  // A stopping task leaves rotation anyway.

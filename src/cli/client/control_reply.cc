@@ -1,9 +1,15 @@
 #include "cli/client/control_reply.h"
 
 #include "admin/api_error.h"
+#include "base/json.h"
 #include "base/safe_text.h"
 
 namespace shoal::cli {
+
+bool is_confirmation(const ControlReply& reply) {
+  JsonReader reader(reply.body);
+  return reply.status == 200 && reader.object([&reader](std::string_view) { return reader.skip(); }) && reader.at_end();
+}
 
 Error error_in(const ControlReply& reply, const ExitCodes& codes) {
   if (reply.status == 200) return {codes.garbled, kNoShoalAnswers, ErrorKind::kGarbled};

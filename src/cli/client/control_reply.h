@@ -22,6 +22,10 @@ struct ExitCodes {
   int garbled = kExitFailed;   // The status is 200, but the body cannot be parsed.
 };
 
+/// Returns true if the response confirms a request that has no result. Another program on the socket may answer 200
+/// too, so the body must be a JSON object, as shoal's is.
+[[nodiscard]] bool is_confirmation(const ControlReply& reply);
+
 /// Error::code is the exit code, and the message is safe to print.
 [[nodiscard]] Error error_in(const ControlReply& reply, const ExitCodes& codes = {});
 

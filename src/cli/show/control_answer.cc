@@ -50,7 +50,7 @@ Outcome tell_keys(const ControlReply& reply, Format format, bool lists) {
 Outcome tell_failure(const ControlReply& reply) { return failed(error_in(reply)); }
 
 Outcome tell_done(const ControlReply& reply, Format format) {
-  if (reply.status != 200) return tell_failure(reply);
+  if (!is_confirmation(reply)) return tell_failure(reply);
   return {0, format.json ? "{}\n" : "", {}};
 }
 

@@ -19,6 +19,8 @@ TEST_CASE("the exit code says whether it was done, refused, done in part, or mus
     return tell(ControlReply{status, body}, Format{}).exit_code;
   };
   CHECK(code(tell_done, 200, "{}") == 0);
+  CHECK(code(tell_done, 200, "<html>") == 1);
+  CHECK(code(tell_done, 200, "") == 1);
   CHECK(code(tell_done, 404, R"({"error":"no such member"})") == 1);
   CHECK(code(tell_done, 503, R"({"error":"not joined"})") == 75);
   CHECK(code(tell_key_change, 504, "{}") == 75);
