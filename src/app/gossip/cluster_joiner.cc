@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/hash.h"
 #include "gossip/node_options.h"
 #include "gossip/seed_hint.h"
 #include "reactor/system.h"
@@ -18,6 +19,12 @@ constexpr std::size_t kSeedJoinsInContact = 3;
 gossip::JoinGate gate_of(const config::Config& config) {
   return gossip::JoinGate(config.role == config::Role::kSidecar && config.gossip.enabled ? config.gossip.join.size()
                                                                                          : 0);
+}
+
+/// Returns the token of a seed's lookup. Its lower half is the seed's index, and its upper half identifies the name,
+/// because SIGHUP may put another seed at that index before the answer arrives.
+std::uint64_t lookup_token(std::size_t index, const config::Seed& seed) {
+  return hash64(as_bytes(seed.text)) << 32 | index;
 }
 
 }  // namespace
@@ -93,12 +100,13 @@ void ClusterJoiner::carry_out(const serf::Seeds::Effects& effects) {
 
 void ClusterJoiner::resolve_seed(std::size_t index) {
   const config::Seed& seed = config_.gossip.join[index];
+  const std::uint64_t token = lookup_token(index, seed);
   switch (seed.kind) {
     case config::Seed::Kind::kAddress:
       if (runner_.started()) join_seed(index, {&seed.address, 1});
       break;
-    case config::Seed::Kind::kHost: static_cast<void>(resolver_.resolve_host(index, seed.host, seed.port)); break;
-    case config::Seed::Kind::kSrv: static_cast<void>(resolver_.resolve_srv(index, seed.host)); break;
+    case config::Seed::Kind::kHost: static_cast<void>(resolver_.resolve_host(token, seed.host, seed.port)); break;
+    case config::Seed::Kind::kSrv: static_cast<void>(resolver_.resolve_srv(token, seed.host)); break;
   }
 }
 
@@ -109,19 +117,21 @@ void ClusterJoiner::on_resolved(const reactor::Resolved& answer) {
     if (!endpoints.empty()) address_.on_resolved(endpoints);  // The etcd client logs failed lookups itself.
     return;
   }
-  if (answer.token >= config_.gossip.join.size()) return;  // The seeds have changed during the lookup.
-  const config::Seed& seed = config_.gossip.join[answer.token];
+  const std::size_t index = static_cast<std::uint32_t>(answer.token);
+  if (index >= config_.gossip.join.size()) return;  // The seeds have changed during the lookup.
+  const config::Seed& seed = config_.gossip.join[index];
+  if (answer.token != lookup_token(index, seed)) return;
   troubles_.on_seed_looked_up(seed.text);
   if (endpoints.empty()) {
-    if (runner_.started() && answer.is_absent) join_seed(answer.token, {});
-    if (runner_.started() && !answer.is_absent) gate_.on_lookup_failed(answer.token);
+    if (runner_.started() && answer.is_absent) join_seed(index, {});
+    if (runner_.started() && !answer.is_absent) gate_.on_lookup_failed(index);
     if (!has_joined_) troubles_.on_seed_unresolved(loop_.now(), seed.text, answer.error.view());
     return;
   }
   // The node cannot start until it has chosen its own address, which depends on the route to a seed. This call supplies
   // the seed's addresses, so the node has usually started by the next line.
   if (!runner_.started()) address_.on_resolved(endpoints);
-  if (runner_.started()) join_seed(answer.token, endpoints, answer.preferred);
+  if (runner_.started()) join_seed(index, endpoints, answer.preferred);
 }
 
 void ClusterJoiner::join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred) {
