@@ -95,7 +95,7 @@ std::optional<LegoEnd> LegoAttempt::early_end(Duration elapsed, std::string_view
 void LegoAttempt::on_exit(LegoEnd end, std::string_view output) {
   const OrderOutcome read = read_lego_output(output, end);
   outcome_.failure = read.failure;
-  outcome_.has_ordered = read.has_ordered;
+  outcome_.has_ordered = outcome_.has_ordered || read.has_ordered;  // An attempt may run lego more than once.
   has_placed_order_ = has_placed_order(output);
   outcome_.is_lost = end == LegoEnd::kSuccess && read.has_ordered;  // on_kept() clears this if it is stored.
   outcome_.retry_at_ms = read.retry_at_ms;

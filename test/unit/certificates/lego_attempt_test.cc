@@ -298,6 +298,16 @@ TEST_CASE("A replacement that fails for an unknown cause is repeated only if no 
   }
 }
 
+TEST_CASE("An order that the first run may have placed still counts after the second run") {
+  Driver run("4.35", Kind::kReplace);
+  run.start();
+  run.attempt.on_exit(LegoEnd::kFailure, "panic: unheard of\n");
+  REQUIRE(run.attempt.on_kept(false) == Action::kFillWorkspace);
+  run.fill(true);
+  run.attempt.on_exit(LegoEnd::kTimeout, "");
+  CHECK(run.outcome().has_ordered);
+}
+
 TEST_CASE("An account that does not work is replaced once") {
   for (const std::string version : kVersions) {
     Driver run(version, Kind::kOrder);
