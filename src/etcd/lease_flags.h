@@ -10,9 +10,8 @@
 //
 // notices.h and renewal_flags.h describe the other flags.
 //
-// A flag's lease ID is the key's lease ID XOR the Flag value, so each lease of a key has its own flags, apart from the
-// collision that Flag describes. A lease without keys needs no permission in etcd. A process that misses a flag behaves
-// as if its peer did not support flags.
+// A flag's lease ID is the key's lease ID XOR the Flag value, so each lease of a key has its own flags. A lease without
+// keys needs no permission in etcd. A process that misses a flag behaves as if its peer did not support flags.
 #pragma once
 
 #include <cstddef>
@@ -33,8 +32,9 @@ enum class Flag : std::int64_t {
   kLeaving = 0x5348'0000'0000'0001,
   kUnready = 0x5348'0000'0000'0002,
   kServing = 0x5348'0000'0000'0003,
-  // A key's successive lease IDs differ only in their low 16 bits, so the three flags above can collide: kLeaving of
-  // lease 1 has the same ID as kUnready of lease 2. The values below avoid that by keeping those bits zero.
+  // A key's successive lease IDs differ in their low 16 bits, and the values below keep those bits zero. The three
+  // above can collide for a task before 1.0, which counts its leases in steps of one: kLeaving of its lease 1 has the
+  // same ID as kUnready of its lease 2.
   kFailing = 0x5348'0000'0004'0000,
   kSharedFailure = 0x5348'0000'0005'0000,
   kReadmit = 0x5348'0000'0006'0000,

@@ -127,8 +127,9 @@ void Registration::Impl::step(Instant now) {
   switch (next_ask()) {
     case Ask::kNothing: return;
     case Ask::kLease:
+      lease_count += 4;  // The two lowest bits stay zero, so that the flags of two leases cannot collide (see Flag).
       return start(now, Ask::kLease, Method::kLeaseGrant,
-                   encode(LeaseGrantRequest{.ttl = whole_seconds(options.ttl), .id = lease_family | ++lease_count}));
+                   encode(LeaseGrantRequest{.ttl = whole_seconds(options.ttl), .id = lease_family | lease_count}));
     case Ask::kLook: return start(now, Ask::kLook, Method::kRange, look_request);
     case Ask::kPut:
       return start(now, Ask::kPut, Method::kPut, encode(PutRequest{.key = key, .value = *wanted, .lease = lease}));

@@ -1,9 +1,11 @@
 #include "etcd/registration.h"
 
 #include <optional>
+#include <set>
 
 #include "doctest/doctest.h"
 #include "etcd/fields.h"
+#include "etcd/lease_flags.h"
 #include "support/etcd_store.h"
 
 namespace shoal::etcd::registration_test {
@@ -132,6 +134,22 @@ TEST_CASE("a lease that ended: a new one, and the key again") {
   CHECK(world.registration.is_there());
   CHECK(world.there() == "2");
   CHECK(world.registration.trouble().empty());
+}
+
+TEST_CASE("the flags of a key's successive leases never share an ID") {
+  World world;
+  world.put("1");
+  std::set<std::int64_t> ids;
+  for (int outage = 0; outage < 4; ++outage) {
+    for (const Flag flag : {Flag::kLeaving, Flag::kUnready, Flag::kServing}) {
+      CHECK(ids.insert(world.store.lease_of(kKey) ^ static_cast<std::int64_t>(flag)).second);
+    }
+    world.calls.connect(false);
+    world.pass(30s);
+    world.calls.connect(true);
+    world.pass(5s);
+    REQUIRE(world.registration.is_there());
+  }
 }
 
 TEST_CASE("a lease may outlive our clock: a new leader gives it its full time once more") {
