@@ -51,7 +51,8 @@ class Guessers:
     def __enter__(self):
         for thread in self._threads:
             thread.start()
-        wait_until(lambda: self.statuses[429] and self.statuses[401] > 20, 60, "the guesses to overload the proxy")
+        wait_until(lambda: self.statuses[429] and self.statuses[401], 60, "the guesses to overload the proxy")
+        time.sleep(3)  # The proxy hashes without pauses for the first second or two, however fast the machine is.
         return self
 
     def __exit__(self, *_):
