@@ -341,6 +341,7 @@ DeployStep Deployment::switch_over() {
     return {DeployStep::Kind::kRollOut};
   }
   if (options_.has_steps) tell("note", "there is no healthy old task to compare with, so the steps are skipped");
+  probation_.on_switch(now_);
   enter(Phase::kSwitching);
   if (has_amount(share::kWhole)) return {};
   tell("switch", "switching to " + tag());
@@ -386,6 +387,11 @@ DeployStep Deployment::confirm() {
     case Probation::Verdict::kInMaintenance:
       return keep_untested("the maintenance has kept all requests from " + tag(), "After the maintenance");
     case Probation::Verdict::kAllFail:
+      // Only the run that has made the switch knows how the old version fared with its own route options.
+      if (was_serving_) {
+        return leave_unfinished("both versions fail most of their requests, because of an outage or of " + tag() +
+                                "'s route options");
+      }
       return keep_untested(tag() + " fails most of its requests, as the old version did", "Once requests succeed");
     case Probation::Verdict::kClientsStay: return move_clients();
     case Probation::Verdict::kOverdue: break;

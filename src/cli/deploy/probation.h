@@ -49,6 +49,8 @@ class Probation {
   void on_snapshot(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster);
   /// Forgets all failures so far. Call this at the switch.
   void begin(const DeployTasks& tasks);
+  /// Call this at a switch that no gradual rollout watches.
+  void on_switch(Instant now) { judge_.on_switch(now); }
   /// Sets the clock back to 0.
   void repeat();
   /// Call this for each snapshot after the switch. The first call starts the clock.

@@ -21,6 +21,11 @@ constexpr double kServedOldRequestsLeast = 10;
 // Fewer unanswered requests than this do not prolong a probation.
 constexpr std::uint64_t kAskedRequestsLeast = 5;
 
+// A switch has done no harm if a watched task has served this many requests, and most of its own, this long after it.
+// Just after the switch, a few requests may still have the former route options.
+constexpr double kWorkingRequestsLeast = 3;
+constexpr Duration kSwitchEffectWithin = 3s;
+
 bool is_hung_server(const admin::Server& server) { return server.traffic && server.traffic->unanswered > 0U; }
 
 bool is_ejected_for_errors(const admin::Server& server) {
@@ -65,6 +70,8 @@ void ChangeJudge::begin_again() {
   for (auto& [name, watched] : watched_) watched = {watched.part, watched.was_healthy, kNever, {}};
   casualty_.reset();
 }
+
+void ChangeJudge::on_switch(Instant now) { switch_ = Switch{now, old_versions_}; }
 
 void ChangeJudge::distrust_history() {
   for (auto& [key, old] : old_versions_) old = {{}, old.latest};
@@ -158,9 +165,9 @@ double ChangeJudge::OldVersion::failure_rate() const { return std::max(window.fa
 
 /// Returns all old tasks together, unless one of their versions has served enough requests, and has done better.
 ChangeJudge::OldVersion ChangeJudge::best_old_version(const std::string& backend) const {
+  const OldVersions& versions = switch_ && !switch_->working.contains(backend) ? switch_->before : old_versions_;
   OldVersion best;
-  for (auto it = old_versions_.lower_bound({backend, {}}); it != old_versions_.end() && it->first.first == backend;
-       ++it) {
+  for (auto it = versions.lower_bound({backend, {}}); it != versions.end() && it->first.first == backend; ++it) {
     const OldVersion& each = it->second;
     const bool works = each.window.requests >= kLatestOldRequests && !each.hangs && !each.is_ejected;
     if (!it->first.second || (works && each.failure_rate() <= best.failure_rate())) best = each;
@@ -184,10 +191,15 @@ void ChangeJudge::count_own_requests(Instant now, const TaskRow& row, Watched& w
     seen.has_answered |= fresh.requests > fresh.failures;
   }
   for (const auto& [backend, seen] : by_backend) watched.silences[backend].update(now, seen.waiting, seen.has_answered);
+  if (!switch_ || now - switch_->at < kSwitchEffectWithin) return;
+  for (const auto& [backend, tally] : watched.requests) {
+    const double served = tally.requests - tally.failures;
+    if (served >= kWorkingRequestsLeast && served > tally.failures) switch_->working.insert(backend);
+  }
 }
 
 void ChangeJudge::count_requests(Instant now, const TaskTable& table) {
-  std::map<OldKey, OldVersion> seen;
+  OldVersions seen;
   for (const auto& [name, row] : table.rows()) {
     if (const auto watched = watched_.find(name); watched != watched_.end()) {
       count_own_requests(now, row, watched->second);

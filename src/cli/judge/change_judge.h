@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -58,6 +59,9 @@ class ChangeJudge {
   void excuse_crashes(const std::string& task, std::uint32_t count) { watched_[task].old_crashes = count; }
   /// Drops the casualty, and all that has counted against the watched tasks so far.
   void begin_again();
+  /// Call this just before a switch that may harm the old tasks too, as the new version's route options can. Their
+  /// later errors are no excuse until a watched task has shown that requests can succeed after the switch.
+  void on_switch(Instant now);
   /// Drops what is known of the old version, except for the requests that it has finished since the first snapshot.
   void distrust_history();
   /// Stops judging the task, and drops the casualty if it is this task.
@@ -110,6 +114,13 @@ class ChangeJudge {
   /// Identifies the old tasks of a backend that have one version, or all of them if the second member is nullopt.
   using OldKey = std::pair<std::string, std::optional<std::string>>;
 
+  using OldVersions = std::map<OldKey, OldVersion>;
+  struct Switch {
+    Instant at{};
+    OldVersions before;
+    std::set<std::string> working{};  // A watched task has served well in these backends since.
+  };
+
   [[nodiscard]] OldVersion best_old_version(const std::string& backend) const;
   [[nodiscard]] static Life life_of(const TaskRow& row);
   void count_requests(Instant now, const TaskTable& table);
@@ -121,7 +132,8 @@ class ChangeJudge {
   std::string version_tag_;
   std::map<std::string, Life> lives_;  // This describes each task in the previous snapshot.
   std::map<std::string, Watched> watched_;
-  std::map<OldKey, OldVersion> old_versions_;
+  OldVersions old_versions_;
+  std::optional<Switch> switch_;
   RequestMeter meter_;
   std::optional<Casualty> casualty_;
 };

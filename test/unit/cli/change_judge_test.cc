@@ -92,6 +92,32 @@ TEST_CASE("the judge does not blame a change for an outage that has just begun f
   CHECK(pair.look().empty());
 }
 
+TEST_CASE("the judge blames a switch for common errors, unless they began before it or well after it") {
+  Pair pair;
+  const char* verdict = "";
+  pair.serve(false, 100, 0);
+  pair.change();
+  SUBCASE("they begin with the switch") {
+    verdict = "fails most of its requests";
+    pair.judge.on_switch(pair.now);
+    pair.serve(true, 5, 0);
+    pair.look();
+  }
+  SUBCASE("they begin before it") {
+    pair.serve(false, 30, 30);
+    pair.look();
+    pair.judge.on_switch(pair.now);
+  }
+  SUBCASE("they begin after the new task has served") {
+    pair.judge.on_switch(pair.now);
+    pair.serve(true, 20, 0);
+    pair.look(4s);
+  }
+  pair.serve(false, 100, 100);
+  pair.serve(true, 100, 100);
+  CHECK(pair.look() == verdict);
+}
+
 TEST_CASE("the judge notices a task that hangs, unless the old version hangs too") {
   for (const bool is_common : {false, true}) {
     Pair pair;

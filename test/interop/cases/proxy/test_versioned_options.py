@@ -188,6 +188,21 @@ def test_a_rollout_rolls_back_options_that_fail_both_versions(scene):
     site.expect({f"{APP}/?ms=40": "v1"})
 
 
+@test(seconds=120)
+def test_a_deployment_switches_back_from_options_that_fail_both_versions(scene):
+    site = Site(scene)
+    old = site.start("v1", "sticky=true")
+    url = f"{APP}/?ms=40"
+    cookie = [("Cookie", site.client.get(APP).headers["Set-Cookie"].partition(";")[0])]
+    # The clients with the cookie stay on the old task, and fail there from the switch on.
+    visitors = [Visitors(site, cookie, url) for _ in range(6)] + [Visitors(site, url=url)]
+    site.deploy("version=v2 --probation 6s", site.task("v2", "sticky=true", "timeout=5ms"), 1, ["switching back"])
+    for each in visitors:
+        each.finish()
+    site.wait_state(old, "serving")
+    site.expect({url: "v1"})
+
+
 def restart_beside_a_canary(site):
     def check_options(when):
         hold_true(lambda: all("X-Canary" not in one.client.get(APP).headers for one in site.proxies), 1, when)
