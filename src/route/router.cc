@@ -70,6 +70,8 @@ const Router::Grant& Router::set_task(std::int64_t now_ms, TaskId id, Task task)
   if (claimant.task.backend != task.backend) leave_backend(id, claimant);
   if (const auto backend = backends_.find(task.backend); backend != backends_.end()) backend->second.disputes.clear();
   has_news_ = has_news_ || claimant.task.role != task.role || claimant.task.is_canary != task.is_canary;
+  if (claimant.task.former.empty())
+    claimant.had_its_options = claimant.verdict.is_admitted && !claimant.verdict.has_pending_options;
   claimant.task = std::move(task);
   claimant.claims = claims_of(claimant.task.declaration);
   claimant.signature = claimant.task.declaration.is_protected() ? protection_signature(claimant.claims) : "";
@@ -361,7 +363,8 @@ bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, co
   if (task.role != Role::kChosen) return true;
   if (task.is_canary && entry->origin.version != task.version) return false;
   if (!task.is_ready || !knowledge_.has_peers_routes) return false;
-  if (!is_revoked(*entry) && are_options_wanted(now_ms, route, *entry, task)) return false;
+  const bool is_overruled = is_revoked(*entry) || takes_back(claimant, route, *entry);
+  if (!is_overruled && are_options_wanted(now_ms, route, *entry, task)) return false;
   // Proxies that see different tasks could overwrite each other's options forever. To break the tie, a proxy that has
   // already rewritten the options once gives way to options that sort after its own.
   if (const auto backend = backends_.find(task.backend); backend != backends_.end()) {

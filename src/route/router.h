@@ -232,7 +232,8 @@ class Router {
     Grant verdict;
     // While the task is admitted, this is the version of it that `backends_` and `demands_` count.
     std::optional<Task> counted{};
-    std::string signature{};  // This is the protection_signature() of `claims`.
+    std::string signature{};       // This is the protection_signature() of `claims`.
+    bool had_its_options = false;  // This is true if the task's options were in force when its trial began.
   };
   /// A Retraction records whether this proxy has removed a route that a rolled-back version had added.
   struct Retraction {
@@ -343,6 +344,8 @@ class Router {
   void note_trial_route(const std::string& route);
   /// Applies the options on which all tasks must agree. REQUIRES: the backend has only the task that wants them.
   void change_in_place(std::int64_t now_ms, const std::string& route, const Target& wanted);
+  /// Returns true if the task has gone back from a trial that has put the entry's options in force.
+  [[nodiscard]] static bool takes_back(const Claimant& claimant, std::string_view route, const Entry& entry);
   /// Removes the routes that the task has declared before or during its trial, and that no task claims now.
   void end_trial(std::int64_t now_ms, const Task& tried, const Claims& remaining);
   void give_up_narrower_routes(std::int64_t now_ms, const Claimant& claimant);

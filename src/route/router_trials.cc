@@ -43,6 +43,17 @@ void Router::change_in_place(std::int64_t now_ms, const std::string& route, cons
   has_news_ = true;
 }
 
+/// A changed option applies only when the last task declares it, so only that task's probation tests it. If that fails,
+/// the option must go, although the other tasks still declare it.
+bool Router::takes_back(const Claimant& claimant, std::string_view route, const Entry& entry) {
+  const std::vector<Declaration>& former = claimant.task.former;
+  const auto earlier = std::find(former.begin(), former.end(), claimant.task.declaration);
+  if (!claimant.had_its_options || earlier == former.end() || *earlier == former.back()) return false;
+  const Claims tried = claims_of(former.back());
+  const Options* const options = route == kAnyHost ? &tried.shared : options_of(tried, route);
+  return options != nullptr && options->pairs() == entry.target.options.pairs();
+}
+
 void Router::end_trial(std::int64_t now_ms, const Task& tried, const Claims& remaining) {
   for (const Demands::Saved& demand : demands_of(tried)) {
     for (ClaimedRoute& claimed : claims_of(demand.declaration).routes) {

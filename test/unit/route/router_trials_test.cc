@@ -66,6 +66,18 @@ TEST_CASE_FIXTURE(Proxy, "A failed trial leaves the routes as they were") {
   CHECK(table() == before);
 }
 
+TEST_CASE_FIXTURE(Proxy, "The last task's failed trial takes back the options that the other tasks have declared") {
+  const Declaration hasty = declared("new.com", "timeout=5ms");
+  announce(fresh);
+  static_cast<void>(router.set_task(++now_ms, 2, {"web", hasty, true}));
+  CHECK(table() == "new.com>web()");
+  announce(hasty, {fresh});
+  CHECK(table() == "new.com>web(timeout=5ms)");
+  announce(fresh, {fresh, hasty});
+  announce(fresh);
+  CHECK(table() == "new.com>web()");
+}
+
 TEST_CASE_FIXTURE(Proxy, "A route that a task gives up does not pass to another service") {
   start_shop("shop.com");
   const Declaration blog = declared("shop.com/blog");

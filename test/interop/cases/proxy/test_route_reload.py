@@ -4,14 +4,16 @@ import os
 import pathlib
 import signal
 import threading
+import types
 
 from rig import PYTHON, WORKER, check, free_port, hold_true, merged, released, test, wait_until
 from rig.cli.commands import end, run
 from rig.etcd import Cluster
 from rig.probation import Site, await_probation
 from rig.proxy.client import RoutedLoad
-from rig.proxy.options import QUICK_HASH, login
+from rig.proxy.options import QUICK_HASH, login, option_task
 from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.proxy.versioned_site import Visitors
 from rig.releases import status_of
 from rig.trust.cluster import APP, SHOP, TokenProxy, serving
 from rig.unit_reload import begin_reload, reload_unit, rewrite, serving_pid
@@ -114,6 +116,31 @@ def test_a_rejected_reload_brings_back_the_routes_and_never_opens_them(scene):
     said = reload_with(task, route=["new.test"], route_option=None)
     client.expect({"old.test": 404})
     check(client.who("new.test") == "a v3", f"the new route is not open after: {said}")
+
+
+def reload_with_a_short_timeout(scene, count, socket):
+    """Reloads one task after another. The option applies when the last task has it."""
+    scene.has_probation = True
+    proxy, url = Proxy(scene), "web.test/?ms=40"
+    more = {"worker": {"probation": "4s", "socket": socket}}
+    tasks = [option_task(scene, proxy, f"web-{n}", "web.test", backend="web", more=more) for n in range(count)]
+    proxy.wait_serving(*tasks)
+    visitors = Visitors(types.SimpleNamespace(proxies=[proxy]), url=url)
+    for task in tasks[:-1]:
+        reload_with(task, route_option=["timeout=5ms"])
+    reload_with(tasks[-1], 1, ["failed its probation"], route_option=["timeout=5ms"])
+    visitors.finish()
+    wait_until(lambda: proxy.client.get(url).worker, 10, "the former timeout")
+
+
+@test(seconds=90)
+def test_a_reload_whose_option_fails_all_requests_is_undone(scene):
+    reload_with_a_short_timeout(scene, 1, "pass")
+
+
+@test(seconds=90)
+def test_a_reload_whose_option_fails_all_requests_is_undone_at_the_last_of_two_tasks(scene):
+    reload_with_a_short_timeout(scene, 2, "auto")
 
 
 @test(seconds=120)
