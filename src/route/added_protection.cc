@@ -7,6 +7,7 @@
 
 #include "base/words.h"
 #include "route/claims.h"
+#include "route/option_values.h"
 
 namespace shoal::route {
 namespace {
@@ -83,18 +84,23 @@ Values stricter_value(const OptionSpec& option, const Values& one, const Values&
   return option.stricter(one, other);
 }
 
-}  // namespace
-
-Declaration with_added_protection(const Declaration& serving, const Declaration& wanted) {
-  if (serving == wanted || !wanted.is_protected()) return serving;
-  const NumberedRoutes before(serving);
-  const NumberedRoutes after(wanted);
+std::vector<std::string> routes_to_protect(const NumberedRoutes& before, const NumberedRoutes& after) {
   std::vector<std::string> routes = before.routes();
   for (const std::string& route : after.routes()) {
     // Only a route whose requests the task already gets needs protection now. If the task declares no routes, the
     // proxy's settings may send it the requests of any route.
     if (before.routes().empty() || !before.numbers_above(route).empty()) routes.push_back(route);
   }
+  return routes;
+}
+
+}  // namespace
+
+Declaration with_added_protection(const Declaration& serving, const Declaration& wanted) {
+  if (serving == wanted || !wanted.is_protected()) return serving;
+  const NumberedRoutes before(serving);
+  const NumberedRoutes after(wanted);
+  std::vector<std::string> routes = routes_to_protect(before, after);
   // Protect a.com before a.com/admin, because the narrower route inherits the protection of the wider one.
   std::stable_sort(routes.begin(), routes.end(), [](const std::string& one, const std::string& other) {
     return std::pair(path_of(one).size(), !one.starts_with('*')) <
@@ -114,6 +120,19 @@ Declaration with_added_protection(const Declaration& serving, const Declaration&
   const bool is_valid = out.declaration().announced_size() <= kAnnouncedSizeMax && checked.option_fault.empty() &&
                         checked.route_fault.empty();
   return is_valid ? out.declaration() : wanted;
+}
+
+bool have_disjoint_allow(const Declaration& serving, const Declaration& wanted) {
+  const NumberedRoutes before(serving);
+  const NumberedRoutes after(wanted);
+  std::vector<std::string> routes = routes_to_protect(before, after);
+  if (before.routes().empty()) routes.emplace_back();
+  const Values nobody{std::string(kNobody)};
+  return std::any_of(routes.begin(), routes.end(), [&](const std::string& route) {
+    const Values one = before.protection_of(route, kAllow);
+    const Values other = after.protection_of(route, kAllow);
+    return !one.empty() && !other.empty() && one != nobody && other != nobody && common_ranges(one, other) == nobody;
+  });
 }
 
 }  // namespace shoal::route

@@ -14,5 +14,7 @@ namespace shoal::route {
 /// Returns `serving`, changed so that each of its requests has to pass the protections of both declarations.
 /// Returns `wanted` instead if that result is too large to announce, or has an invalid route or option.
 [[nodiscard]] Declaration with_added_protection(const Declaration& serving, const Declaration& wanted);
+/// Returns true if that result would admit no address to a route, although each declaration admits some.
+[[nodiscard]] bool have_disjoint_allow(const Declaration& serving, const Declaration& wanted);
 
 }  // namespace shoal::route

@@ -3,6 +3,7 @@ status_sources = files(
   'haproxy_file/file_blockers.cc',
   'haproxy_file/file_log.cc',
   'routes/declared_routes.cc',
+  'routes/disjoint_allow_finding.cc',
   'routes/maintenance_report.cc',
   'routes/mixed_backend_finding.cc',
   'routes/path_ambiguity.cc',

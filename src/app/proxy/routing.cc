@@ -10,6 +10,7 @@
 #include "certificates/acme/challenge_request.h"
 #include "haproxy/words.h"
 #include "reactor/system.h"
+#include "status/routes/disjoint_allow_finding.h"
 #include "status/routes/maintenance_report.h"
 #include "status/routes/route_findings.h"
 #include "status/routes/route_options.h"
@@ -323,6 +324,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   status::add_loop_findings(router_, out);
   status::add_kept_protection_findings(router_, out);
   status::add_stray_findings(router_, out);
+  status::add_disjoint_allow_finding(all, router_, out);
   if (reloads_ != nullptr) status::add_lockout_findings(all, router_, reloads_->inputs().auth, out);
   if (auth_ != nullptr) auth_->find_trouble(out);
   if (passwords_ != nullptr) passwords_->find_trouble(out);

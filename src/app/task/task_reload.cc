@@ -27,6 +27,13 @@ bool has_new_protection(const RouteChange::Backends& wanted, const RouteChange::
   return false;
 }
 
+bool locks_all_clients_out(const RouteChange::Backends& wanted, const RouteChange::Backends& serving) {
+  for (std::size_t i = 0; i < std::min(wanted.size(), serving.size()); ++i) {
+    if (route::have_disjoint_allow(serving[i].routes, wanted[i].routes)) return true;
+  }
+  return false;
+}
+
 config::Changes changes_between(config::Loaded before, const config::Loaded& after, std::string_view section = {}) {
   return config::take_changes(after, before, section);
 }
@@ -134,7 +141,14 @@ void TaskReload::load() {
     return on_route_fault(fault);
   }
   step_ = task_.is_renewing() || is_changing_routes() ? Step::kWaits : Step::kProposes;
-  if (step_ == Step::kProposes) routes_.propose(proposed_);
+  if (step_ == Step::kWaits) return;
+  if (locks_all_clients_out(proposed_, backends_of(parts_.config.task))) {
+    return answer(
+        {"its new allow has no address in common with the present one, and a client must pass both until "
+         "the reload has succeeded",
+         "reload with the addresses of both lists first, or restart the task"});
+  }
+  routes_.propose(proposed_);
 }
 
 bool TaskReload::lacks_wanted_protection() const {

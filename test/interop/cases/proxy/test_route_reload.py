@@ -175,6 +175,24 @@ def test_a_protection_stays_for_a_rejected_release_until_the_file_loses_it(scene
     proxy.client.expect({"web.test/admin": "a v3"})
 
 
+@test(seconds=90)
+def test_disjoint_allow_lists_are_refused_in_a_reload_and_reported_between_tasks(scene):
+    proxy, here, away = Proxy(scene), "allow=127.0.0.0/8", "allow=192.0.2.0/24"
+    task = serving_task(scene, proxy, "web", "web.test", backend="web", route_option=[here])
+    serving_task(scene, proxy, "shut", "shut.test", backend="shut", route_option=["allow=nobody"])
+    reload_with(task, 1, ["no address in common"], route_option=[away])
+    proxy.client.expect({"web.test": "web"})
+    reload_with(task, route_option=[here, away])
+    reload_with(task, route_option=[away])
+    proxy.client.expect({"web.test": 403})
+
+    def is_reported():
+        return "no address is in every allow list" in str(proxy.get("/v1/findings"))
+    check(not is_reported(), "a block that is meant is reported")
+    routed_task(scene, proxy, "other", "web.test", backend="web", route_option=[here])
+    wait_until(is_reported, 20, "the finding")
+
+
 @test(seconds=60)
 def test_sighup_keeps_the_worker_if_a_new_protection_cannot_be_applied(scene):
     proxy = Proxy(scene, more=WITH_STAFF)
