@@ -309,16 +309,21 @@ class ShareReport {
     }
     if (worst == nullptr) return;
     out_.notes.push_back((worst->tag.empty() ? "the other tasks get " : worst->tag + " gets ") +
-                         share::amount_text(worst->possible) + ", not " + share::amount_text(worst->wanted) + ": " +
-                         cause_of_excess(*worst));
+                         share::amount_text(worst->possible) + ", not " + share::amount_text(worst->wanted));
+    if (const char* const cause = cause_of_excess(*worst)) out_.notes.back().append(": ").append(cause);
   }
 
+  /// Returns null if the cause is unknown. REQUIRES: `side` is an element of `out_.sides`, and gets requests.
   [[nodiscard]] const char* cause_of_excess(const admin::ShareSide& side) const {
     // Rounding never gives requests to a version with 0%. Such a version serves only if shoal has made it stand in.
     if (side.wanted == 0) return "too few tasks of the chosen version can serve; mend it, or roll it back";
     if (has_slots_ && !haproxy::is_one_of(out_.algorithm, "roundrobin random"))
       return "HAProxy cannot change weights in this backend; use `balance roundrobin` or `hash-type consistent`";
     if (has_moving_task_) return "a task is changing its port, which takes a moment";
+    // Rounding changes a larger weight than this by only a few percent.
+    constexpr std::uint64_t kCoarseWeightMax = 16;
+    const std::size_t index = side.tag.empty() ? share::kOthers : static_cast<std::size_t>(&side - out_.sides.data());
+    if (weights_[index] > kCoarseWeightMax * serving_[index]) return nullptr;
     return "HAProxy's weights are 1 to 256 (less during `slowstart`); run fewer tasks on that side, or more on the "
            "other";
   }

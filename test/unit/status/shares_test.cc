@@ -22,6 +22,8 @@ struct VersionIsName final : sidecar::TagSource {
 };
 
 struct TwoVersions : sidecar::Harness {
+  using Harness::Harness;
+
   admin::BackendShares report_under(std::string_view text) {
     change_shares({}, [this](sidecar::ShareRules& rules) {
       rules.set_tag_source(&tags);
@@ -57,6 +59,23 @@ TEST_CASE_FIXTURE(TwoVersions, "a version at 0% is healthy and on standby, which
   admin::SidecarStatus summary;
   fill_rules(*core, summary);
   CHECK(summary.rules.at(0).rule == "version=v2 0%");
+}
+
+TEST_CASE("the range of weights is not blamed while the other version ramps up after a maintenance") {
+  sidecar::Options options = sidecar::Harness::default_options();
+  options.server_options = *haproxy::ServerOptions::parse("check slowstart 16s");
+  TwoVersions site(options);
+  site.report_under("version=v2 50%");
+  site.run(20s);
+  site.haproxy().reload();
+  site.run(5s);
+  site.wish("v1", announce::Wish::kMaint);
+  site.run(1s);
+  site.wish("v1", announce::Wish::kNone);
+  site.run(100ms);
+  const admin::BackendShares shares = report_shares(site.now, *site.core, {}, "shoal", 1);
+  REQUIRE(shares.notes.size() == 1);
+  CHECK(shares.notes[0].ends_with("%, not 50%"));
 }
 
 TEST_CASE_FIXTURE(TwoVersions, "a share without a task is a warning") {
