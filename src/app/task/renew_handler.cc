@@ -285,12 +285,11 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   if (!trouble.seen.empty()) report.reason.append(fails_requests ? ": it " : ": ").append(trouble.seen);
   report.fix = trouble.fix;
   if (progress.fault == task::RenewalFault::kUndone) report.is_undone = true;
-  const bool keeps_running = progress.fault == task::RenewalFault::kUndone ||
-                             progress.fault == task::RenewalFault::kUnhealthy ||
-                             progress.fault == task::RenewalFault::kNotInRotation;
-  if (!progress.old_serves && !keeps_running && !config_.worker.before.empty() && !task_.is_stopping()) {
+  const bool still_runs = fails_requests || progress.fault == task::RenewalFault::kUnhealthy ||
+                          progress.fault == task::RenewalFault::kNotInRotation;
+  if (!progress.old_serves && !report.is_undone && !config_.worker.before.empty() && !task_.is_stopping()) {
     report.restarts_good_release = true;
-    if (fails_requests) task_.replace_worker(progress.generation);
+    if (still_runs) task_.replace_worker(progress.generation);
   }
   reject(ended_.back());
   // Without an old worker to go back to, the supervisor has logged nothing.

@@ -135,6 +135,15 @@ def test_a_task_with_before_goes_back_to_the_good_release_although_it_has_stoppe
     run(task, "doctor", 1, ["rejected changes to worker.env"])
 
 
+@test(seconds=90)
+def test_a_task_with_before_replaces_a_rejected_worker_that_is_unhealthy(scene):
+    web = Releases(Site(scene, ""))
+    task = web.serve(before=["./migrate"], renewal="stop-first", health="http:/health", health_interval="300ms")
+    web.ship("v2", sick_after=3)
+    run(task, "renew", 1, ["health check", "starts the last good release again"])
+    web.site.expect("a v1")
+
+
 @test(seconds=60)
 def test_a_reload_that_only_forwards_sighup_refuses_what_needs_a_new_worker(scene):
     site = Site(scene, "", QUICK)
