@@ -379,9 +379,12 @@ DeployStep Deployment::confirm() {
   if (missing.empty() && count_where(tasks_, is_serving_new_task) < count_) missing = "the new tasks get no requests";
   // The old tasks may restart during the probation, which must not end it.
   const bool has_old = way_back_.exists() || count_where(tasks_, is_healthy_old_task) > 0;
+  // If a new protection explains why no requests come, stop_old() keeps the old tasks and says so.
+  const bool misses_requests = why_keep_old_.empty() && probation_.misses_requests(options_.backend);
   switch (probation_.judge(
-      now_, {has_old, missing.empty(), pending.empty(), is_in_maintenance(snapshot_.shares, options_.backend),
-             clients_stay_behind(snapshot_.shares, options_.backend), !snapshot_.shares.lost.empty()})) {
+      now_,
+      {has_old, missing.empty(), pending.empty(), is_in_maintenance(snapshot_.shares, options_.backend),
+       clients_stay_behind(snapshot_.shares, options_.backend), !snapshot_.shares.lost.empty(), misses_requests})) {
     case Probation::Verdict::kRunning: return {};
     case Probation::Verdict::kPassed: return stop_old();
     case Probation::Verdict::kInMaintenance:
@@ -393,6 +396,9 @@ DeployStep Deployment::confirm() {
                                 "'s route options");
       }
       return keep_untested(tag() + " fails most of its requests, as the old version did", "Once requests succeed");
+    case Probation::Verdict::kNoRequests:
+      return keep_untested("no request has reached " + tag() + ", although the old version was busy",
+                           "Once requests come");
     case Probation::Verdict::kClientsStay: return move_clients();
     case Probation::Verdict::kOverdue: break;
   }

@@ -61,9 +61,11 @@ Probation::Verdict Probation::judge(Instant now, const Facts& facts) {
   const bool has_served = serving_.has_lasted(now, facts.serves, length);
   const bool is_seen = (unseen_.empty() && !facts.misses_a_sidecar) || !facts.has_old;
   const bool is_tested = tested_.has_lasted(now, facts.serves && is_seen && !is_shielded, length);
-  const bool may_hang =
-      facts.has_old && judge_.awaits_answer() && now - switched_at_ < length + ChangeJudge::kAnswerWait;
-  if (facts.is_applied && !may_hang) {
+  const bool is_idle = facts.has_old && facts.misses_requests && !facts.do_clients_stay && !is_shielded;
+  const bool waits_longer =
+      facts.has_old && (is_idle || judge_.awaits_answer()) && now - switched_at_ < length + ChangeJudge::kAnswerWait;
+  if (facts.is_applied && !waits_longer) {
+    if (is_tested && is_idle) return Verdict::kNoRequests;
     if (is_tested && facts.has_old && facts.do_clients_stay) return Verdict::kClientsStay;
     if (is_tested) return facts.has_old && judge_.sees_mostly_errors() ? Verdict::kAllFail : Verdict::kPassed;
     if (has_served && is_shielded) return Verdict::kInMaintenance;

@@ -33,13 +33,15 @@ class Probation {
     bool is_in_maintenance = false;
     bool do_clients_stay = false;   // See clients_stay_behind().
     bool misses_a_sidecar = false;  // This is true if a HAProxy may be serving without its sidecar.
+    bool misses_requests = false;   // See misses_requests().
   };
   enum class Verdict : std::uint8_t {
     kRunning,
     kPassed,
-    // With the next three verdicts the time is over, but the new tasks have not shown that they work.
+    // With the next four verdicts the time is over, but the new tasks have not shown that they work.
     kInMaintenance,
     kClientsStay,
+    kNoRequests,
     kAllFail,  // The new tasks fail most requests, and so did the old ones.
     kOverdue,
   };
@@ -59,6 +61,8 @@ class Probation {
   /// Describes the first new task that has gone wrong, or returns "" if there is none.
   [[nodiscard]] std::string casualty() const;
   [[nodiscard]] bool fails_requests() const;
+  /// Returns true if the backend was busy up to the switch, and no request has reached a new task since.
+  [[nodiscard]] bool misses_requests(const std::string& backend) const { return judge_.misses_requests(backend); }
   /// Returns the name of a sidecar that no longer shows all its HAProxies, or "".
   [[nodiscard]] const std::string& unseen() const { return unseen_; }
   /// Drops the casualty, if there is one.

@@ -97,6 +97,16 @@ bool ChangeJudge::has_seen_requests(const std::string& task) const {
   return found != watched_.end() && std::any_of(found->second.requests.begin(), found->second.requests.end(), has_some);
 }
 
+bool ChangeJudge::misses_requests(const std::string& backend) const {
+  if (!switch_) return false;
+  const auto old = switch_->before.find({backend, std::nullopt});
+  if (old == switch_->before.end() || !old->second.is_busy) return false;
+  return std::none_of(watched_.begin(), watched_.end(), [&backend](const auto& entry) {
+    const auto tally = entry.second.requests.find(backend);
+    return tally != entry.second.requests.end() && (tally->second.requests > 0 || entry.second.is_asked);
+  });
+}
+
 bool ChangeJudge::sees_mostly_errors() const {
   for (const auto& [name, watched] : watched_) {
     for (const auto& [backend, tally] : watched.requests) {
@@ -154,6 +164,7 @@ void ChangeJudge::OldVersion::update(const OldVersion& seen) {
   // After a switch the old version gets no more requests. We keep the last window that had enough of them.
   if (seen.window.requests >= std::min(window.requests, kLatestOldRequests)) window = seen.window;
   (latest += seen.latest).limit(kLatestOldRequests);
+  is_busy = seen.window.requests >= kLatestOldRequests && latest.requests >= kAskedRequestsLeast;
   response_ms = std::max(response_ms, seen.response_ms);
   has_waiting = seen.window.requests > 0 || seen.has_waiting ? seen.has_waiting : has_waiting;
   hangs = hangs || seen.hangs;

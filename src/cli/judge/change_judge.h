@@ -75,6 +75,8 @@ class ChangeJudge {
   [[nodiscard]] bool awaits_answer() const;
   /// Returns true if the task is watched, and has served a request since without failing it.
   [[nodiscard]] bool has_seen_requests(const std::string& task) const;
+  /// Returns true if the backend was busy up to on_switch(), and no watched task has got a request in it since.
+  [[nodiscard]] bool misses_requests(const std::string& backend) const;
   /// Returns true if a watched task fails most of its requests, even if the old version's errors excuse that.
   [[nodiscard]] bool sees_mostly_errors() const;
 
@@ -101,6 +103,7 @@ class ChangeJudge {
     RequestTally window;            // This sums the servers' reports, which cover 10 to 20 s.
     RequestTally latest;            // This has only the last few requests, so it shows an outage that has just begun.
     std::uint32_t response_ms = 0;  // This is the longest mean response time that a server has reported.
+    bool is_busy = false;           // True if requests still arrive, often enough for a probation to see some.
     bool has_waiting = false;       // True if a server has had many requests waiting, as it has with long polls.
     bool hangs = false;
     bool is_ejected = false;

@@ -203,6 +203,17 @@ def test_a_deployment_switches_back_from_options_that_fail_both_versions(scene):
     site.expect({url: "v1"})
 
 
+@test(seconds=120)
+def test_a_deployment_keeps_the_old_tasks_if_the_requests_end_with_the_switch(scene):
+    site = Site(scene)
+    site.start("v1")
+    visitors = Visitors(site)
+    site.deploy("version=v2", site.task("v2", "respond=503"), says=["no request has reached version=v2"])
+    visitors.finish("v1", 503)
+    site.deploy("--rollback")
+    site.expect({APP: "v1"})
+
+
 def restart_beside_a_canary(site):
     def check_options(when):
         hold_true(lambda: all("X-Canary" not in one.client.get(APP).headers for one in site.proxies), 1, when)
