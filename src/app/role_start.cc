@@ -81,6 +81,7 @@ int run_role(CommandContext& context, bool replaces) {
   if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;
   reactor::relay_remote_output(relay_report(loaded.config.log));
   if (loaded.config.proxy.is_on) {
+    if (reload == nullptr) keep_forgotten_lines(loaded.config);
     if (const Result<void> found = find_haproxy(loaded.config); !found.ok()) return fail_with(found.error());
     if (!start.is_supervised) return run_proxy_parent(loaded.config, start.arguments, start.input, replaces);
   }

@@ -14,6 +14,7 @@
 #include "app/proxy/haproxy/proxy_files.h"
 #include "app/proxy/haproxy/proxy_inputs.h"
 #include "app/proxy/haproxy/withheld_variables.h"
+#include "base/words.h"
 #include "config/exit_codes.h"
 #include "config/proxy.h"
 #include "haproxy/versions.h"
@@ -139,10 +140,18 @@ Result<void> prepare_certificates(const config::Config& config) {
   return unless_disk_is_full(files, save_certificate_list(files, *store.list()));
 }
 
-/// Returns true if the previous proxy in proxy.dir had custom haproxy.cfg lines (proxy.lines) and `config` has none.
+/// Returns true if the previous proxy in proxy.dir had custom haproxy.cfg lines (proxy.lines) other than comments,
+/// and `config` has none.
 bool drops_all_lines(const config::Config& config) {
-  return config.proxy.lines.empty() &&
-         !last_good_lines(proxy::Files(config.proxy.dir)).value_or(proxy::Lines()).empty();
+  if (!config.proxy.lines.empty()) return false;
+  const proxy::Lines last = last_good_lines(proxy::Files(config.proxy.dir)).value_or(proxy::Lines());
+  for (const auto& [place, text] : last) {
+    for (std::string_view rest = text; !rest.empty();) {
+      std::string_view line = take_until(rest, '\n');
+      if (!take_word(line).starts_with('#')) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -249,6 +258,14 @@ Result<void> check_replacement(const config::Loaded& loaded, bool has_settings_f
                  "key, or stop that proxy and start this one without --replace"};
   }
   return check_https_stays(loaded, has_settings_file);
+}
+
+void keep_forgotten_lines(config::Config& config) {
+  if (!drops_all_lines(config)) return;
+  config.proxy.lines = last_good_lines(proxy::Files(config.proxy.dir)).value_or(proxy::Lines());
+  config.warnings.emplace_back(
+      "the lines of the last start stay in force, because they may hold a password and no settings file is named; "
+      "start the proxy with -c, or drop them with --proxy-lines-global '#'");
 }
 
 std::vector<std::string> port_problems(const config::Config& config, const FirstStart& first_start) {

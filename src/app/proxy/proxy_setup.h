@@ -30,6 +30,9 @@ void name_proxy_files(config::Loaded& loaded);
 ///   - the old proxy served HTTPS, and the new proxy would lose the port or certificates by omission; or
 ///   - the old proxy kept strangers out of gossip, such as with --local or a key, and the new proxy would not.
 [[nodiscard]] Result<void> check_replacement(const config::Loaded& loaded, bool has_settings_file);
+/// Call this for a proxy without a settings file. If it has no custom lines either, it gets the last good ones and a
+/// warning. Dropping them could remove a password, and a refusal would leave a host without its proxy after a boot.
+void keep_forgotten_lines(config::Config& config);
 /// Returns a message, with the flag to change, for each of the proxy's ports that cannot be bound. Call this only after
 /// HAProxy has failed. Before that, the test can mislead: HAProxy may have a capability that shoal lacks, or may
 /// already be listening on the ports.

@@ -59,6 +59,10 @@ def test_a_task_that_stops_between_two_proxies_waits_for_the_second(scene):
     load.finish()
 
 
+def flags_of(proxy):
+    return ["proxy", "--proxy-dir", proxy.dir, "--bind", proxy.gossip, "--control-socket", "off"]
+
+
 @test()
 def test_a_replacement_with_bad_settings_leaves_the_proxy_alone(scene):
     proxy = Proxy(scene)
@@ -82,6 +86,21 @@ def test_a_proxy_without_its_settings_file_does_not_drop_its_lines_unnoticed(sce
     proxy.stop()
     proxy.change({"proxy": {"lines": None}})
     proxy.start().log.wait_for("the lines of the last start no longer apply", 10)
+
+
+@test(seconds=120)
+def test_a_start_without_the_settings_file_keeps_the_lines_until_they_are_dropped(scene):
+    proxy = Proxy(scene, more={"proxy": {"lines": {"frontend": "http-request deny"}}})
+    wait_until(pathlib.Path(proxy.dir, "lines.json").exists, 20, "the saved lines")
+    proxy.stop()
+    for name, more, status in ("forgets", [], 403), ("drops", ["--proxy-lines-global", "#"], 404), ("rests", [], 404):
+        program = scene.run(name, [SHOAL, *flags_of(proxy), "--proxy-http", f"127.0.0.1:{proxy.http_port}", *more],
+                            env={"PATH": "/usr/sbin:/usr/bin"})
+        program.log.wait_for("sidecar started", 30)
+        check(proxy.client.get(APP).status == status, f"the start that {name} does not answer {status}")
+        check(bool(program.log.find("lines of the last start stay in force")) == (status == 403), "the warning")
+        program.signal(signal.SIGTERM)
+        program.wait(30)
 
 
 @test()
