@@ -75,7 +75,8 @@ int run_role(CommandContext& context, bool replaces) {
   if (replaces && !loaded.config.proxy.is_on) {
     return fail_with(Error{config::kExitUsage, "--replace applies only to shoal proxy"});
   }
-  if (replaces) {
+  // The sidecar gets the same flags as its parent, which has made this check before it changed proxy.dir.
+  if (replaces && !start.is_supervised) {
     if (const auto safe = check_replacement(loaded, reload != nullptr); !safe.ok()) return fail_with(safe.error());
   }
   if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;

@@ -90,7 +90,8 @@ std::vector<Listener> listeners_of(const haproxy::Configuration& config) {
         };
         const bool is_generated =
             section.name == "shoal_www" && std::none_of(section.lines.begin(), section.lines.end(), is_earlier_rule);
-        out.push_back({*address, has_bind_option(line, "v6only"), section.header.text(), is_generated});
+        out.push_back({*address, has_bind_option(line, "v6only"), section.header.text(), is_generated,
+                       has_bind_option(line, "ssl")});
       }
     }
   }

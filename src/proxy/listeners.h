@@ -15,6 +15,7 @@ struct Listener {
   bool is_v6_only = false;
   std::string section;        // This is the section's first line, such as "frontend metrics".
   bool is_generated = false;  // This is true for proxy.http and proxy.https, and false for the user's lines.
+  bool has_tls = false;
 };
 
 /// Returns the listeners in the order of their lines. It leaves out those whose conflicts only HAProxy can judge, such

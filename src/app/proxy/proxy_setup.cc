@@ -257,7 +257,12 @@ Result<void> check_replacement(const config::Loaded& loaded, bool has_settings_f
                  "--replace would open gossip to other machines without a key; give the last proxy's --local or gossip "
                  "key, or stop that proxy and start this one without --replace"};
   }
-  return check_https_stays(loaded, has_settings_file);
+  if (Result<void> stays = check_https_stays(loaded, has_settings_file); !stays.ok()) return stays;
+  // Without a running HAProxy, as after a boot, no client can lose its port.
+  const std::string forgotten = forgotten_listener(loaded);
+  if (forgotten.empty() || running_master(config) == 0) return {};
+  return Error{config::kExitBadSettings, "--replace would move a port of the proxy; give the last proxy's " +
+                                             forgotten + ", or name the new port with that flag"};
 }
 
 void keep_forgotten_lines(config::Config& config) {

@@ -27,7 +27,8 @@ void name_proxy_files(config::Loaded& loaded);
                                          FirstStart& first_start);
 /// Checks that replacing a running proxy (--replace) loses no protection by accident. Returns an error if:
 ///   - the old proxy had custom haproxy.cfg lines, and the new proxy has none and no settings file (-c);
-///   - the old proxy served HTTPS, and the new proxy would lose the port or certificates by omission; or
+///   - the old proxy served HTTPS, and the new proxy would lose the port or certificates by omission;
+///   - a running HAProxy listens elsewhere than by default, and the new proxy does not say where to listen; or
 ///   - the old proxy kept strangers out of gossip, such as with --local or a key, and the new proxy would not.
 [[nodiscard]] Result<void> check_replacement(const config::Loaded& loaded, bool has_settings_file);
 /// Call this for a proxy without a settings file. If it has no custom lines either, it gets the last good ones and a

@@ -13,6 +13,7 @@
 #include "base/words.h"
 #include "proxy/listeners.h"
 #include "reactor/fs/directory.h"
+#include "reactor/fs/file.h"
 #include "reactor/net/listener.h"
 #include "reactor/net/tcp_table.h"
 #include "reactor/process/process_info.h"
@@ -125,6 +126,24 @@ PortFaults check_ports(const config::Config& config, const proxy::Lines& lines, 
     fault.append(to_text(one->address).view()).append(" of ").append(owner).append(" ").append(obstacle);
   }
   return out;
+}
+
+std::string forgotten_listener(const config::Loaded& loaded) {
+  const config::Proxy& settings = loaded.config.proxy;
+  const Result<std::string> text = reactor::read_file(proxy::Files(settings.dir).config_template, kStateFileSizeMax);
+  if (!text.ok()) return {};
+  const std::array<haproxy::ConfigFile, 1> files = {{{"haproxy.cfg", text.value()}}};
+  for (const proxy::Listener& last :
+       proxy::listeners_of(haproxy::Configuration::read(files, {.version = {}, .variables = {}}))) {
+    if (!last.is_generated || loaded.is_given(last.has_tls ? "proxy.https" : "proxy.http")) continue;
+    // Both defaults are ports on all interfaces.
+    const std::optional<Endpoint>& wanted = last.has_tls ? settings.https : settings.http;
+    const bool is_everywhere = last.address.addr.is_unspecified();
+    if (wanted && wanted->port == last.address.port && is_everywhere) continue;
+    return (last.has_tls ? "--proxy-https " : "--proxy-http ") +
+           (is_everywhere ? std::to_string(last.address.port) : std::string(to_text(last.address).view()));
+  }
+  return {};
 }
 
 bool park_if_safe(const config::Config& config, const proxy::Inputs& inputs, const proxy::Listener& listener,

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "config/config.h"
+#include "config/load.h"
 #include "proxy/listeners.h"
 #include "proxy/proxy_config.h"
 
@@ -25,6 +25,9 @@ struct PortFaults {
 [[nodiscard]] std::string check_chroot(const config::Config& config, const proxy::Lines& lines);
 /// `master` is the master process of the proxy's running HAProxy, which hands its ports to its successor, or else 0.
 [[nodiscard]] PortFaults check_ports(const config::Config& config, const proxy::Lines& lines, pid_t master);
+/// Returns the flag and the address, such as "--proxy-http 8080", of a listener that the last proxy in proxy.dir had,
+/// and that would move because its setting is not given. Returns an empty string if there is none.
+[[nodiscard]] std::string forgotten_listener(const config::Loaded& loaded);
 /// Takes the listener's address out of service in `lines` (proxy::park_listener()). Returns false and changes nothing
 /// if a line or a setting could send requests to its port, because they would reach the program that has the port.
 [[nodiscard]] bool park_if_safe(const config::Config& config, const proxy::Inputs& inputs,

@@ -3,9 +3,10 @@ import pathlib
 import re
 import signal
 import socket
+import subprocess
 import time
 
-from rig import SHOAL, accepts_tcp, check, hold_true, runtime, test, wait_until
+from rig import SHOAL, accepts_tcp, check, hold_true, own_network, runtime, test, wait_until
 from rig.cli.commands import said
 from rig.clients import HeldRequest
 from rig.proxy.authorities import Authority
@@ -101,6 +102,20 @@ def test_a_start_without_the_settings_file_keeps_the_lines_until_they_are_droppe
         check(bool(program.log.find("lines of the last start stay in force")) == (status == 403), "the warning")
         program.signal(signal.SIGTERM)
         program.wait(30)
+
+
+@test(seconds=120)
+def test_a_replacement_that_forgets_the_http_port_is_refused(scene):
+    own_network()
+    subprocess.run(["sysctl", "-q", "net.ipv4.ip_unprivileged_port_start=0"], check=True)
+    proxy = Proxy(scene)
+    attempt = scene.run("attempt", [SHOAL, *flags_of(proxy), "--replace"], env={"PATH": "/usr/sbin:/usr/bin"})
+    wait_until(lambda: not (attempt.running() and proxy.running()), 30, "one of the two proxies to exit")
+    check(proxy.running() and attempt.wait(10) == 78 and attempt.log.find(f"--proxy-http 127.0.0.1:{proxy.http_port}"),
+          f"--replace is not refused:\n{attempt.log.tail(3)}")
+    proxy.kill()
+    scene.run("boot", [SHOAL, *flags_of(proxy), "--replace"], env={"PATH": "/usr/sbin:/usr/bin"})
+    wait_until(lambda: accepts_tcp("127.0.0.1:80"), 30, "a start without a running HAProxy")
 
 
 @test()
