@@ -95,6 +95,11 @@ std::string real_path(const std::string& path) {
   return out;
 }
 
+bool make_link(const std::string& path, const std::string& target) {
+  const auto make = [&] { return ::symlink(target.c_str(), path.c_str()) == 0; };
+  return guarded_value(path, false, make);
+}
+
 std::string link_target(const std::string& path) {
   if (may_stall(path)) {
     const Result<std::string> found = call_guarded(path, [&path] { return link_target(path); });

@@ -30,5 +30,7 @@ void remove_file(const std::string& path);
 [[nodiscard]] std::string real_path(const std::string& path);
 /// Returns the text of a symlink, or an empty string if `path` is no symlink or cannot be read.
 [[nodiscard]] std::string link_target(const std::string& path);
+/// Creates a symlink at `path`. Returns false if that fails, as it does if `path` exists.
+[[nodiscard]] bool make_link(const std::string& path, const std::string& target);
 
 }  // namespace shoal::reactor

@@ -7,6 +7,7 @@
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/base64.h"
 #include "base/words.h"
+#include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/system.h"
 
@@ -18,6 +19,7 @@ constexpr Duration kTicketRotation = 12h;
 constexpr Duration kTicketRetry = 10s;
 constexpr std::size_t kTicketKeys = 3;
 constexpr std::size_t kTicketKeyBytes = 80;  // HAProxy uses AES-256 with a key of this size.
+constexpr char kKeysInMemory[] = "-spare.keys";
 
 std::string new_ticket_key() {
   std::array<std::uint8_t, kTicketKeyBytes> key{};
@@ -52,8 +54,17 @@ Result<void> add_ticket_keys(const std::string& path, const std::vector<std::str
 std::string new_ticket_keys() { return new_ticket_key() + "\n" + new_ticket_key() + "\n" + new_ticket_key() + "\n"; }
 
 Result<void> ensure_ticket_keys(const std::string& path) {
-  return saved_ticket_keys(path).empty() ? reactor::replace_file(path, new_ticket_keys(), kPrivateFile)
-                                         : Result<void>();
+  // The keys behind an earlier link are not used again, because after a boot any user may have created its target.
+  const bool was_in_memory = reactor::link_target(path).ends_with(kKeysInMemory);
+  if (!was_in_memory && !saved_ticket_keys(path).empty()) return {};
+  if (was_in_memory) reactor::remove_file(path);
+  Result<void> saved = reactor::replace_file(path, new_ticket_keys(), kPrivateFile);
+  if (saved.ok()) return saved;
+  // A short link needs no block of the disk.
+  const std::optional<std::string> spare = path_in_memory(path, kKeysInMemory);
+  if (!spare || !reactor::replace_file(*spare, new_ticket_keys(), kPrivateFile).ok()) return saved;
+  reactor::remove_file(path);
+  return reactor::make_link(path, *spare) ? Result<void>() : saved;
 }
 
 TicketRotation::TicketRotation(reactor::Loop& loop, const config::Config& config)

@@ -14,7 +14,8 @@ namespace shoal::app {
 
 /// Returns the text of a file with new keys.
 [[nodiscard]] std::string new_ticket_keys();
-/// Writes new keys if the file is missing or damaged. This call blocks.
+/// Writes new keys if the file is missing or damaged. If the disk has no room for them, `path` becomes a link to a
+/// file in memory, until the next call. This call blocks.
 [[nodiscard]] Result<void> ensure_ticket_keys(const std::string& path);
 
 class TicketRotation {

@@ -26,10 +26,7 @@ namespace {
 /// connect. If the mount hung, looking up the socket's path would block HAProxy, and with it all other requests.
 std::optional<std::string> socket_off_remote_mount(const std::string& dir, const char* suffix) {
   if (reactor::RemoteMounts().remote_mount_of(dir).empty()) return std::nullopt;
-  const std::string local = reactor::real_path("/dev/shm") + "/shoal-" + std::to_string(::geteuid());
-  const bool is_ours = reactor::make_directory(local, kPrivateDirectory).ok() && reactor::real_path(local) == local &&
-                       reactor::owner_of(local) == ::geteuid();
-  return is_ours ? std::optional(local + "/" + std::to_string(hash64(as_bytes(dir))) + suffix) : std::nullopt;
+  return path_in_memory(dir, suffix);
 }
 
 std::string kernel_text(const std::string& path) {
@@ -42,6 +39,13 @@ std::string kernel_text(const std::string& path) {
 Result<void> update_file(const std::string& path, std::string_view text, mode_t mode) {
   const Result<std::string> present = reactor::read_file(path, text.size());
   return present.ok() && present.value() == text ? Result<void>() : reactor::replace_file(path, text, mode);
+}
+
+std::optional<std::string> path_in_memory(const std::string& owner, const char* suffix) {
+  const std::string local = reactor::real_path("/dev/shm") + "/shoal-" + std::to_string(::geteuid());
+  const bool is_ours = reactor::make_directory(local, kPrivateDirectory).ok() && reactor::real_path(local) == local &&
+                       reactor::owner_of(local) == ::geteuid();
+  return is_ours ? std::optional(local + "/" + std::to_string(hash64(as_bytes(owner))) + suffix) : std::nullopt;
 }
 
 Result<void> make_proxy_dir(const config::Config& config) {
@@ -67,10 +71,13 @@ Result<void> save_scripts(const proxy::Files& files) {
 }
 
 Result<void> save_side_files(const proxy::ConfigOptions& options) {
+  // The keys come first, because HAProxy needs them even if a full disk makes it start with its last files.
+  Result<void> keys =
+      options.https && !options.is_for_editing ? ensure_ticket_keys(options.files.ticket_keys) : Result<void>();
   for (const auto& [path, text] : proxy::side_files(options)) {
     if (Result<void> saved = update_file(path, text, kPrivateFile); !saved.ok()) return saved;
   }
-  return options.https && !options.is_for_editing ? ensure_ticket_keys(options.files.ticket_keys) : Result<void>();
+  return keys;
 }
 
 std::vector<std::string> certificates_in(const std::string& list_file) {

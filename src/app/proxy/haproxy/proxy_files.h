@@ -24,6 +24,9 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 
 /// Replaces the file atomically, unless its content already equals `text`.
 [[nodiscard]] Result<void> update_file(const std::string& path, std::string_view text, mode_t mode);
+/// Returns a path in this user's private directory in /dev/shm, whose name is derived from the path `owner`. Returns
+/// nullopt if there can be no such directory.
+[[nodiscard]] std::optional<std::string> path_in_memory(const std::string& owner, const char* suffix);
 /// Creates proxy.dir with its parents, and the directory for the copies of certificates.
 [[nodiscard]] Result<void> make_proxy_dir(const config::Config& config);
 [[nodiscard]] bool is_closed_to_strangers(const config::Gossip& gossip);

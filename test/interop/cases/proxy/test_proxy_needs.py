@@ -142,6 +142,24 @@ def test_on_a_full_disk_haproxy_starts_from_its_last_files(scene):
     site.check_no_start(69, "routes.map.*make room")
 
 
+@test(seconds=240)
+def test_on_a_full_disk_haproxy_starts_without_its_ticket_keys(scene):
+    own_disk(scene)
+    own_tmpfs("/dev/shm")
+    site = Site(scene, https=True)
+    keys, filler = site.dir / "ticket.keys", site.dir / "filler"
+    wait_until(lambda: b"server shoal-" in (site.dir / "haproxy.cfg").read_bytes(), 30, "the saved server")
+    site.proxy.kill()
+    keys.unlink()
+    (site.dir / "haproxy.cfg.last").unlink(missing_ok=True)
+    fill_disk(filler)
+    site.proxy.start()
+    check(site.lines_in_force() == "good" and accepts_tcp(f"127.0.0.1:{site.proxy.https_port}"), "HAProxy is not up")
+    filler.unlink()
+    site.boot()
+    check(keys.is_file() and not keys.is_symlink(), "the keys are not back on the disk")
+
+
 @test(seconds=300)
 def test_on_a_read_only_disk_haproxy_serves_on_and_a_start_says_why_it_fails(scene):
     site = site_on_own_disk(scene)
