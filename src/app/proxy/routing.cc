@@ -321,6 +321,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   if (auth_ != nullptr) auth_->amend(all);
   status::add_route_findings(all, proxy::own_sections(config_.proxy.lines, "backend"), out);
   status::add_exemption_findings(router_, out);
+  status::add_bypass_findings(all, router_, out);
   status::add_loop_findings(router_, out);
   status::add_kept_protection_findings(router_, out);
   status::add_stray_findings(router_, out);

@@ -58,6 +58,27 @@ std::string_view stripped_part_of(const RouteRow& row) {
   return part.substr(0, part.find_last_not_of('/') + 1);
 }
 
+bool reaches_tasks(const RouteRow& row) {
+  return !row.option(route::kRedirectTo) &&
+         (row.ignores_options || !(row.option(route::kRedirect) || row.option(route::kRespond)));
+}
+
+/// Returns true if the route, or a wider one of its backend, has auth=off or allow=off.
+bool is_open_on_purpose(const RouteRow& row, const route::Router& router) {
+  const auto exempts = [&row](const route::Target& target) {
+    return target.backend == row.backend && (target.options.value_of(route::kAuth) == route::kOff ||
+                                             target.options.value_of(route::kAllow) == route::kOff);
+  };
+  std::vector<std::string> names = route::routes_covering(row.route);
+  names.push_back(row.route);
+  return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+    const auto fixed = router.rules().fixed.find(name);
+    const auto claimed = router.table().rows().find(name);
+    return (fixed != router.rules().fixed.end() && exempts(fixed->second)) ||
+           (claimed != router.table().rows().end() && exempts(claimed->second.entry.target));
+  });
+}
+
 /// Reports a path of a worker that has a protected route, while another host or prefix leads there without one.
 void add_open_twin_finding(const admin::RouteList& all, std::vector<admin::Finding>& out) {
   std::map<std::string_view, const RouteRow*> rows;
@@ -69,8 +90,7 @@ void add_open_twin_finding(const admin::RouteList& all, std::vector<admin::Findi
   }
   for (const RouteRow& open : all.routes) {
     const auto paths = protected_paths.find(open.backend);
-    if (paths == protected_paths.end() || is_protected(open) || open.option(route::kRedirectTo)) continue;
-    if (!open.ignores_options && (open.option(route::kRedirect) || open.option(route::kRespond))) continue;
+    if (paths == protected_paths.end() || is_protected(open) || !reaches_tasks(open)) continue;
     for (const auto& [path, guarded] : paths->second) {
       const std::string twin = std::string(route::host_of(open.route)).append(stripped_part_of(open)).append(path);
       const std::vector<std::string> matching = route::routes_matching(twin);
@@ -162,6 +182,38 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
   }
   add_open_twin_finding(all, out);
   add_maintenance_findings(all, out);
+}
+
+void add_bypass_findings(const admin::RouteList& all, const route::Router& router, std::vector<admin::Finding>& out) {
+  std::map<std::string_view, const RouteRow*> by_route;
+  std::map<std::string_view, const RouteRow*> whole_by_backend;
+  for (const RouteRow& row : all.routes) {
+    const bool is_plain = route::without_conditions(row.route) == row.route;
+    if (!is_plain || !is_protected(row) || !reaches_tasks(row) || row.state == admin::RouteState::kRemoving) continue;
+    by_route.emplace(row.route, &row);
+    if (route::path_of(row.route) == stripped_part_of(row)) whole_by_backend.emplace(row.backend, &row);
+  }
+  const auto is_open = [&router](const RouteRow& row) {
+    return !is_protected(row) && reaches_tasks(row) && !is_open_on_purpose(row, router);
+  };
+  const std::string fix = "give the route that protection, or auth=off if it is meant to be open";
+  const RouteGroup twins(all,
+                         [&](const RouteRow& row) { return whole_by_backend.contains(row.backend) && is_open(row); });
+  if (const RouteRow* const row = twins.first()) {
+    out.push_back(twins.finding(
+        "the route leads to the same tasks as " + whole_by_backend.at(row->backend)->route + ", without its protection",
+        "clients may reach the protected pages through this route", fix));
+  }
+  const RouteGroup exact(all, [&](const RouteRow& row) {
+    const auto wider = by_route.find(route::without_conditions(row.route));
+    return route::is_exact(row.route) && wider != by_route.end() && wider->second->backend != row.backend &&
+           is_open(row);
+  });
+  if (const RouteRow* const row = exact.first()) {
+    out.push_back(exact.finding("the route takes its path from " + std::string(route::without_conditions(row->route)) +
+                                    ", without that route's protection",
+                                "every client may request that path", fix));
+  }
 }
 
 void add_lockout_findings(const admin::RouteList& all, const route::Router& router, const config::AuthSchemes& schemes,

@@ -19,6 +19,9 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
                         std::vector<admin::Finding>& out);
 /// Reports the tasks' routes whose auth=off or allow=off is overruled by a wider route in the settings.
 void add_exemption_findings(const route::Router& router, std::vector<admin::Finding>& out);
+/// Reports an open route to a backend whose pages are all protected on another route, and another backend's open exact
+/// route on a protected path. A route with auth=off or allow=off is open on purpose, and so are those below it.
+void add_bypass_findings(const admin::RouteList& all, const route::Router& router, std::vector<admin::Finding>& out);
 /// Reports a loop of redirects between several services. A loop within one service's routes is refused at its start.
 void add_loop_findings(const route::Router& router, std::vector<admin::Finding>& out);
 /// Reports each protection that stays although its version has no task any more, because no command has lifted it.

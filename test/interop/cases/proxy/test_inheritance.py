@@ -57,6 +57,20 @@ def test_doctor_finds_a_second_prefix_that_leads_to_a_protected_page(scene):
 
 
 @test(seconds=120)
+def test_doctor_finds_an_open_second_host_and_an_open_exact_route(scene):
+    proxy = with_lists(scene)
+    serving(scene, proxy, "web", APP, "alias.test", "meant.test", "meant.test/upload",
+            options=[f"{APP} auth=one", "meant.test auth=off"])
+    serving(scene, proxy, "shop", "shop.test/admin", options=["auth=one"])
+    serving(scene, proxy, "page", "shop.test/admin[exact]")
+    serving(scene, proxy, "login", "shop.test/admin/[exact]", options=["auth=off"])
+    proxy.client.expect({APP: 401, "alias.test": "web", "shop.test/admin": "page", "shop.test/admin/x": 401})
+    for pattern in r"^alias.test .*same tasks as app.test,", r"^shop.test/admin\[exact. .*from shop.test/admin,":
+        finding, _ = doctor.wait_for(proxy, pattern)
+        check("more like it" not in finding["seen"], f"a route that is open on purpose is counted: {finding}")
+
+
+@test(seconds=120)
 def test_a_task_that_drops_an_exemption_is_protected_at_once(scene):
     proxy = with_lists(scene)
     routes = (APP, f"{APP}/api")
