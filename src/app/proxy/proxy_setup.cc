@@ -7,6 +7,7 @@
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/certificates/acme/acme_dir.h"
 #include "app/proxy/certificates/certificate_store.h"
+#include "app/proxy/certificates/handshake_batch.h"
 #include "app/proxy/certificates/local_authority.h"
 #include "app/proxy/haproxy/damaged_files.h"
 #include "app/proxy/haproxy/https_sources.h"
@@ -306,6 +307,10 @@ void check_proxy(config::Loaded& loaded) {
   if (const Result<void> possible = LocalAuthority::check(config); !possible.ok()) {
     loaded.errors.push_back({{}, "proxy.ca", possible.error().message});
   }
+  // This is only a warning, because the proxy starts and serves without these roots.
+  std::string roots;
+  if (const std::string fault = add_roots_of(config.proxy.roots_file, roots); !fault.empty())
+    loaded.warnings.push_back({{}, "proxy.roots_file", "proxy.roots_file: " + fault});
   const ReadInputs read = read_proxy_inputs(config.proxy);
   for (const InputFault& fault : read.faults)
     loaded.errors.push_back({{}, fault.setting, fault.setting + ": " + fault.text});

@@ -43,7 +43,8 @@ class OwnHttpsLink final : public certificates::HandshakeLink {
   reactor::BlockingStream stream_;
 };
 
-/// Appends the file's certificates to `roots`. Returns why the file cannot be used, or an empty string.
+}  // namespace
+
 std::string add_roots_of(const std::string& path, std::string& roots) {
   if (path.empty()) return {};
   const Result<std::string> file = reactor::read_file(path, kPemFileBytesMax);
@@ -52,8 +53,6 @@ std::string add_roots_of(const std::string& path, std::string& roots) {
   roots += certificates;
   return certificates.empty() ? path + " holds no certificate" : std::string();
 }
-
-}  // namespace
 
 std::string HandshakeBatch::run(const config::Config& config,
                                 const std::vector<certificates::HandshakeRequest>& requests) {

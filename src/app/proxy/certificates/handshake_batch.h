@@ -10,6 +10,9 @@
 
 namespace shoal::app {
 
+/// Appends the file's certificates to `roots`. Returns why the file cannot be used, or an empty string.
+std::string add_roots_of(const std::string& path, std::string& roots);
+
 struct HandshakeBatch {
   std::string roots_fault;  // This says why proxy.roots_file cannot be used, or is empty.
   // The outcomes belong to the first requests. The other requests did not fit into the batch's time.

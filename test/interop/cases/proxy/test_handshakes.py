@@ -8,6 +8,7 @@ import subprocess
 from rig import check, test, wait_until
 from rig.certificates import AUTHORITY, ED25519, FOR_CLIENTS, P384, RSA, Certificate, openssl
 from rig.cli import doctor
+from rig.cli.commands import said
 from rig.cli.http_port import sample
 from rig.proxy.authorities import Authority
 from rig.proxy.proxy import Proxy, serving_task
@@ -153,6 +154,8 @@ def test_the_verdict_of_a_handshake_follows_a_repair(scene):
     site.start("app.test")
     site.proxy.log.wait_for(r"clients refuse a certificate.*app\.test.*not meant for TLS servers", 30)
     doctor.wait_for(site.proxy, "holds no certificate")
+    code, out, errors = said("config", "check", "-c", site.proxy.config)
+    check(code == 0 and "holds no certificate" in out + errors, f"`config check` ends with {code}: {out}{errors}")
     roots.write_text(site.self_signed("other", "/CN=other").text(), encoding="ascii")
     site.serve(leaf(site.middle, "app.test"), site.middle)
     doctor.wait_for(site.proxy, r"app\.test .*not a trusted root")
