@@ -22,6 +22,7 @@
 #include "reactor/dns/resolver.h"
 #include "reactor/fs/file.h"
 #include "reactor/net/connect_probe.h"
+#include "reactor/net/tcp_table.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -145,10 +146,27 @@ void look_at_exposure(const config::Gossip& gossip, Findings& out) {
   out.push_back(std::move(*found));
 }
 
+/// A shoal that cannot get its gossip port exits before it answers, and its supervisor may restart it for ever.
+void look_at_gossip_port(const config::Gossip& gossip, Findings& out) {
+  const std::uint16_t port = gossip.enabled ? gossip.bind.port.value_or(0) : 0;
+  if (port == 0) return;
+  bool is_taken = false;
+  static_cast<void>(reactor::each_listener_at(port, [&](const reactor::PortListener& other) {
+    is_taken = is_taken || gossip.bind.addr.is_unspecified() || other.takes(gossip.bind.addr);
+  }));
+  if (!is_taken) return;
+  out.push_back({"gossip.bind", "port " + std::to_string(port) + " is in use",
+                 "shoal cannot start with these settings, unless it has that port already",
+                 "stop the program that has the port, or choose another port"});
+}
+
 void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
-  out.push_back({"shoal", "not running on this host", "checks that need a running shoal were skipped",
+  out.push_back({"shoal", "none answers on this host", "checks that need a running shoal were skipped",
                  "start it, or name its control socket with --control-socket"});
-  if (loaded.config.role) look_at_exposure(loaded.config.gossip, out);
+  if (loaded.config.role) {
+    look_at_gossip_port(loaded.config.gossip, out);
+    look_at_exposure(loaded.config.gossip, out);
+  }
   if (loaded.config.gossip.enabled) SeedProbe(loaded.config.gossip, out).run();
   // Skip the HAProxy checks for `shoal proxy`, whose HAProxy runs only while the proxy does.
   if (loaded.config.role_as_written() != config::Role::kSidecar) return;

@@ -1,5 +1,6 @@
 """Tests that `shoal doctor` reports nothing in a healthy cluster, and reports each fault that a test injects."""
 import re
+import socket
 import subprocess
 
 from rig import POOL, PYTHON, SHOAL, check, free_port, merged, test, toml_text, wait_until
@@ -32,7 +33,7 @@ def test_faults_of_settings_and_of_what_is_not_there_are_found_before_a_start(sc
     task = {"role": "task", "worker": {"command": ["true"]}}
     for settings, env, words in (
             (merged(sidecar, {"haproxy": {"removal_flor": "50%"}}), {}, "removal_floor"),  # The key is misspelled.
-            (sidecar, {}, "not running on this host"),
+            (sidecar, {}, "none answers on this host"),
             (sidecar, {}, "nothing is listening on HAProxy's socket"),
             (merged(task, {"gossip": {"join": [dead]}}), {}, f"cannot connect to the seed {dead}"),
             (merged(task, {"gossip": {"join": ["no-such-host.invalid"]}}), {}, "cannot be resolved"),
@@ -41,6 +42,10 @@ def test_faults_of_settings_and_of_what_is_not_there_are_found_before_a_start(sc
             (task, {"SHOAL_TASK_WIEGHT": "7"}, "SHOAL_TASK_WEIGHT")):  # The variable is misspelled.
         found = with_file(settings, **env)
         check(words in found, f"not found: {words}, but {found}")
+    bound = merged(sidecar, {"gossip": {"bind": dead}})
+    check("is in use" not in with_file(bound), "a free gossip port is reported")
+    with socket.create_server(("127.0.0.1", int(dead.rpartition(":")[2]))):
+        check("is in use" in with_file(bound), "a taken gossip port is not reported")
 
 
 @test(seconds=120)

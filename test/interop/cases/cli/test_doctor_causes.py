@@ -119,7 +119,7 @@ def test_several_shoals_are_named_and_asked_at_the_same_time(scene):
     wait_until(lambda: unread_questions() == 3, 20, "a question to each at the same time", every=0.1)
     doctor.wait(30)
     text = doctor.log.text()
-    check(text.count("no answer in 5s") == 3 and "not running on this host" not in text, f"the frozen ones: {text}")
+    check(text.count("no answer in 5s") == 3 and "none answers on this host" not in text, f"the frozen ones: {text}")
 
 
 @test(seconds=60)

@@ -148,11 +148,11 @@ def test_seeds_in_the_environment_count_only_where_no_shoal_is_meant(scene):
     outside.run("doctor", says=["nothing is wrong; 1 of 1"])
     outside.run("doctor", "-c", proxy.config, says=["nothing is wrong; 1 shoal checked"])
     outside.env["SHOAL_ROLE"] = "task"
-    outside.run("doctor", code=1, says=["not running on this host", "0 shoals checked"])
+    outside.run("doctor", code=1, says=["none answers on this host", "0 shoals checked"])
     del outside.env["SHOAL_ROLE"]
 
     outside.pipeline.key = base64.b64encode(bytes(range(1, 33))).decode()
-    outside.run("doctor", code=1, says=["not running on this host", "it cannot be asked", "SHOAL_GOSSIP_KEY"])
+    outside.run("doctor", code=1, says=["none answers on this host", "it cannot be asked", "SHOAL_GOSSIP_KEY"])
     outside.run("doctor", "--join", proxy.gossip, code=1, says=["it cannot be asked", "SHOAL_GOSSIP_KEY"])
     for words in (["routes"], ["routes", "--remove", APP]):
         outside.run(*words, "--join", proxy.gossip, code=69, says=["SHOAL_GOSSIP_KEY"])
