@@ -583,7 +583,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   TaskView::Source view_source() {
     return {[this] { return view_facts(); }, [this](Instant now, admin::TaskStatus& out) { fill_status(now, out); },
-            [this]() -> const status::WorkerTrouble& { return workers_->trouble(); }};
+            [this]() -> const status::WorkerTrouble& { return workers_->trouble(); },
+            [this] { return workers_->processes_of(supervisor_.generation()); }};
   }
 
   [[nodiscard]] task::Supervisor::State shown_state() const {

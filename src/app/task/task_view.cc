@@ -57,7 +57,7 @@ void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Findi
   host.join = join_;
   for (const admin::ServiceRow& service : task.services) {
     const std::optional<Endpoint> listen = Endpoint::parse(service.listen);
-    std::string places = join_.is_local && listen ? wildcard_listeners_at(listen->port) : "";
+    std::string places = join_.is_local && listen ? open_listeners_at(listen->port, source_.worker_processes()) : "";
     if (!places.empty()) host.open_listeners.push_back(std::move(places));
   }
   status::find_in_task(report(), task, host, since, out);

@@ -86,7 +86,7 @@ void find_silent_sidecars(const TaskReport& report, const HostFacts& host, std::
   });
 }
 
-/// Reports a worker that listens on 0.0.0.0 or [::] although its task runs with --local, which is meant to keep other
+/// Reports a worker that listens outside loopback although its task runs with --local, which is meant to keep other
 /// hosts out. That flag cannot restrict a port that the worker opens itself.
 void find_open_ports(const TaskReport& report, const HostFacts& host, std::vector<admin::Finding>& out) {
   for (const std::string& places : host.open_listeners) {

@@ -28,7 +28,7 @@ struct HostFacts {
   std::string_view start_trouble{};
   std::string_view start_fix{};
   // A task run with --local is meant to be reachable only from its own host. For such a task, the next two fields list
-  // the wildcard addresses on which the worker listens, such as "0.0.0.0:3000", and explain how to avoid that exposure.
+  // the public addresses on which the worker listens, such as "0.0.0.0:3000", and explain how to avoid that exposure.
   std::vector<std::string> open_listeners{};
   std::string_view open_listener_fix{};
   JoinSetup join{};

@@ -113,6 +113,19 @@ def test_doctor_reports_a_local_tasks_server_for_as_long_as_it_listens_on_all_ad
 
 
 @test(seconds=90)
+def test_a_local_worker_that_also_binds_a_public_address_is_reported(scene):
+    host = RentedServer(scene)
+    code = ("import socket, sys, http.server as h; port = int(sys.argv[1]); "
+            f"public = socket.create_server(('{PUBLIC}', port)); "
+            "h.HTTPServer(('127.0.0.1', port), h.SimpleHTTPRequestHandler).serve_forever()")
+    host.start("proxy", "proxy", "--local", "--proxy-http", "8080")
+    log = host.start("both", "task", "--local", "--worker-socket", "reserve", "--", PYTHON, "-c", code, "{port}")
+    host.wait_serving(1)
+    log.wait_for(f"the worker listens outside loopback.*{PUBLIC}", 10)
+    check(any(f"listens on {PUBLIC}:" in f["seen"] for f in doctor()), f"doctor finds {doctor()}")
+
+
+@test(seconds=90)
 def test_a_replacement_that_forgets_local_or_the_key_is_refused(scene):
     host = RentedServer(scene)
     proxy = ("proxy", "--proxy-http", "8080")
