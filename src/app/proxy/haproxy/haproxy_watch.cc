@@ -1,6 +1,9 @@
 #include "app/proxy/haproxy/haproxy_watch.h"
 
+#include <algorithm>
+#include <csignal>
 #include <utility>
+#include <vector>
 
 #include "app/haproxy/haproxy_program.h"
 #include "app/haproxy/marked_haproxy.h"
@@ -8,6 +11,7 @@
 #include "haproxy/words.h"
 #include "proxy/closed_backends.h"
 #include "reactor/fs/directory.h"
+#include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 
 namespace shoal::app {
@@ -19,6 +23,9 @@ constexpr Duration kWatchInterval = 100ms;
 constexpr Duration kFirstContactMax = 2s;
 // A master that is loading its configuration may not answer, so the question is asked again after this time.
 constexpr Duration kMasterReplyMax = 1s;
+// A master exits when its last worker has ended, but 2.6 was seen to hang instead. Nothing serves during this wait.
+constexpr Duration kWorkerlessMax = 10s;
+constexpr Duration kWorkerCountInterval = 1s;  // A count reads all of /proc.
 
 bool has_master_row(std::string_view text) { return text.find("# workers") != std::string_view::npos; }
 
@@ -32,9 +39,10 @@ std::string_view text_between(std::string_view text, std::string_view prefix, ch
 
 }  // namespace
 
-HaproxyWatch::HaproxyWatch(reactor::Loop& loop, const config::Config& config, const sidecar::Core& core)
+HaproxyWatch::HaproxyWatch(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core)
     : loop_(loop),
       config_(config),
+      log_(log),
       core_(core),
       master_socket_{.text = master_socket_of(config), .name = master_socket_of(config), .place = {}},
       session_(loop),
@@ -54,8 +62,10 @@ void HaproxyWatch::poll() {
   if (is_up()) {
     is_gone_ = false;
     look_at_ = {};
+    workerless_since_ = kNever;
     if (std::exchange(worker_, core_.session(0).info().pid) != worker_) {
       master_ = reactor::parent_of(static_cast<pid_t>(worker_));
+      proven_master_ = master_ > 1 && reactor::same_program(master_, static_cast<pid_t>(worker_)) ? master_ : 0;
       is_counting_ = false;
     }
     return;
@@ -65,10 +75,25 @@ void HaproxyWatch::poll() {
     look_at_ = loop_.now() + kWatchInterval;
     if (master_ <= 1) master_ = master_without_socket(config_);
     is_gone_ = master_ <= 1 || !reactor::user_of(master_);
+    if (!is_gone_ && master_ == proven_master_) end_master_without_worker();
   }
   if (!is_gone_) return wake_at(look_at_);
   master_ = 0;
+  proven_master_ = 0;
   worker_ = 0;
+}
+
+void HaproxyWatch::end_master_without_worker() {
+  if (loop_.now() < count_workers_at_) return;
+  count_workers_at_ = loop_.now() + kWorkerCountInterval;
+  // A master that hangs does not reap its workers, so those that have exited are still its children.
+  const std::vector<pid_t> workers = reactor::children_of(master_);
+  const bool has_worker = std::any_of(workers.begin(), workers.end(),
+                                      [](pid_t pid) { return reactor::footprint_of(pid).resident_bytes > 0; });
+  workerless_since_ = has_worker ? kNever : earlier(workerless_since_, loop_.now());
+  if (has_worker || loop_.now() - workerless_since_ < kWorkerlessMax) return;
+  log_.error("HAProxy's master hangs without a worker, so it is restarted", {{"pid", master_}});
+  static_cast<void>(reactor::signal_process(std::exchange(proven_master_, 0), SIGKILL));
 }
 
 bool HaproxyWatch::lacks_socket() const { return master_ > 1 && !reactor::owner_of(config_.haproxy.sockets[0].name); }

@@ -1,5 +1,6 @@
 // HaproxyWatch tells the proxy's sidecar what has become of a start or a reload of HAProxy. It asks HAProxy only for
-// what its caller wants to know, so it costs nothing while the proxy is idle.
+// what its caller wants to know, so it costs nothing while the proxy is idle. It also ends a master that hangs
+// without a worker, so that the parent process starts HAProxy again.
 #pragma once
 
 #include <sys/types.h>
@@ -10,6 +11,7 @@
 
 #include "app/common/haproxy_request.h"
 #include "app/proxy/haproxy/cli_session.h"
+#include "base/log.h"
 #include "sidecar/core.h"
 
 namespace shoal::app {
@@ -17,7 +19,7 @@ namespace shoal::app {
 class HaproxyWatch {
  public:
   /// All references must outlive this object.
-  HaproxyWatch(reactor::Loop& loop, const config::Config& config, const sidecar::Core& core);
+  HaproxyWatch(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core);
 
   /// Call this after each iteration of the event loop.
   void poll();
@@ -41,12 +43,14 @@ class HaproxyWatch {
   [[nodiscard]] bool has_reload_failed();
 
  private:
+  void end_master_without_worker();
   void ask_master();
   void on_master_reply(std::string_view text);
   void wake_at(Instant when) { timer_.at(earlier(timer_.deadline(), when)); }
 
   reactor::Loop& loop_;
   const config::Config& config_;
+  Log& log_;
   const sidecar::Core& core_;
   const config::RuntimeSocket master_socket_;
   CliSession session_;
@@ -55,6 +59,9 @@ class HaproxyWatch {
 
   std::uint64_t worker_ = 0;
   pid_t master_ = 0;
+  pid_t proven_master_ = 0;  // /proc has shown that this process runs the same program as its child `worker_`.
+  Instant count_workers_at_{};
+  Instant workerless_since_ = kNever;
   Instant look_at_;
   bool is_gone_ = false;
   std::string mark_;

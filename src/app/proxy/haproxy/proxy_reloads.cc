@@ -78,7 +78,7 @@ ProxyReloads::ProxyReloads(reactor::Loop& loop, const config::Config& config, Lo
       writer_(writer),
       files_(config.proxy.dir),
       rng_(reactor::entropy_u64()),
-      haproxy_(loop, config, core),
+      haproxy_(loop, config, log, core),
       trial_(loop, config, log, haproxy_, [this](bool needs_reload) { on_lines_chosen(needs_reload); }),
       writing_(loop, [this](const Result<void>& written) { on_written(written); }),
       session_(loop),

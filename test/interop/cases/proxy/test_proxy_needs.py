@@ -11,7 +11,8 @@ import socket
 import subprocess
 import time
 
-from rig import SHOAL, accepts_tcp, check, free_port, hold_true, own_network, own_tmpfs, released, test, wait_until
+from rig import (SHOAL, accepts_tcp, check, children_of, free_port, hold_true, is_running, own_network, own_tmpfs,
+                 released, test, wait_until)
 from rig.cli import doctor
 from rig.cli.commands import said
 from rig.proxy.authorities import Authority, Pebble
@@ -111,6 +112,20 @@ def test_without_its_program_haproxy_serves_on_and_is_started_when_it_is_back(sc
     site.proxy.kill()
     subprocess.run(["umount", "--lazy", str(program.parent)], check=True)
     site.check_no_start(127, "install HAProxy")
+
+
+@test(seconds=180)
+def test_a_master_that_hangs_is_restarted_only_when_it_has_no_worker(scene):
+    site = Site(scene)
+    worker = int(site.proxy.haproxy_pid())
+    master = next(pid for pid in children_of(site.proxy.pid) if worker in children_of(pid))
+    os.kill(master, signal.SIGSTOP)
+    with site.proxy.socket_hidden():
+        hold_true(lambda: is_running(master), 13, "a master whose worker serves is left alone")
+    for pid in children_of(master):
+        os.kill(pid, signal.SIGKILL)
+    site.proxy.log.wait_for("master hangs without a worker", 60)
+    site.wait_answer(APP, "web")
 
 
 @test(seconds=300)
