@@ -18,9 +18,12 @@ struct UrlAnswer {
 };
 
 /// Returns the host and path, truncated to fit into a query. Every route is shorter than this limit, so truncation
-/// cannot change which route matches.
+/// cannot change which route matches. A port that a client would put into its Host header follows as #PORT, which an
+/// older proxy takes for a fragment.
 std::string lookup_subject(const route::Url& url) {
-  return (url.host + url.path).substr(0, admin::kQuestionSizeMax - admin::kAskLookup.size());
+  const bool has_port = url.port != 0 && url.port != (url.scheme == "https" ? 443 : 80);
+  const std::string end = has_port ? "#" + std::to_string(url.port) : "";
+  return (url.host + url.path).substr(0, admin::kQuestionSizeMax - admin::kAskLookup.size() - end.size()) + end;
 }
 
 UrlAnswer ask_one_proxy(const route::Url& url, Client& client, const std::vector<admin::Server>& servers) {

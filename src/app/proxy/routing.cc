@@ -233,7 +233,10 @@ admin::RouteList Routing::list() const {
 }
 
 admin::RouteLookup Routing::look_up(std::string_view host_and_path) const {
-  admin::RouteLookup out = route_service_->look_up(host_and_path, list());
+  // If the Host header has a port, the question ends in #PORT.
+  std::string_view port = host_and_path;
+  host_and_path = take_until(port, '#');
+  admin::RouteLookup out = route_service_->look_up(host_and_path, port, list());
   if (reloads_ == nullptr) return out;
   const std::string backend = out.route ? out.route->backend : "";
   out.is_own_backend = is_own_backend(reloads_->lines(), backend);

@@ -6,6 +6,7 @@
 
 #include "config/text.h"
 #include "route/claims.h"
+#include "route/variant_order.h"
 #include "status/routes/path_ambiguity.h"
 #include "status/servers/server_list.h"
 
@@ -71,11 +72,34 @@ void add_open_claims(const std::vector<std::string>& candidates, const RouteRepo
   }
 }
 
+/// A URL gives its request one header, Host. If that makes HAProxy take a variant of `place`, this puts the variant
+/// into `out.route`. `condition` is the header as route::headers_of() spells it.
+void take_host_variant(const std::string& place, const std::string& condition, const admin::RouteList& all,
+                       const route::Routes& routes, admin::RouteLookup& out) {
+  route::RouteRefs rows = route::header_variants_of(routes, place);
+  if (const auto plain = routes.find(place); plain != routes.end()) rows.push_back(&*plain);
+  rows = route::in_order_of_trial(routes, std::move(rows));
+  const auto taken = std::find_if(rows.begin(), rows.end(), [&condition](const auto* row) {
+    const std::vector<std::string> headers = route::headers_of(row->first);
+    return headers.empty() || headers == std::vector{condition};
+  });
+  if (taken == rows.end() || route::header_conditions((*taken)->first).empty()) return;
+  for (const admin::RouteRow& row : all.routes) {
+    if (row.route == (*taken)->first) out.route = row;
+  }
+  std::erase_if(out.header_routes, [&](const admin::RouteRow& row) {
+    return std::any_of(taken, rows.end(), [&row](const auto* later) { return later->first == row.route; });
+  });
+}
+
 }  // namespace
 
-admin::RouteLookup look_up_route(std::string_view host_and_path, const admin::RouteList& all, const RouteReport& report,
-                                 const DeclaredRoutes& declared, const config::Proxy& settings) {
+admin::RouteLookup look_up_route(std::string_view host_and_path, std::string_view port, const admin::RouteList& all,
+                                 const RouteReport& report, const DeclaredRoutes& declared,
+                                 const config::Proxy& settings) {
   admin::RouteLookup out;
+  const std::string host(route::host_of(host_and_path));
+  const std::string condition = ("host:" + host).append(port.empty() ? "" : ":").append(port);
   std::vector<std::string> candidates;
   for (const std::string& candidate : route::routes_matching(host_and_path)) {
     candidates.push_back(candidate);
@@ -87,9 +111,9 @@ admin::RouteLookup look_up_route(std::string_view host_and_path, const admin::Ro
         out.header_routes.push_back(row);
       }
     }
+    take_host_variant(candidate, condition, all, report.published, out);
     if (out.route) break;
   }
-  const std::string host(route::host_of(host_and_path));
   if (!out.route) out.nearest = nearest_routes(host, all);
   add_open_claims(candidates, report, declared, out);
   out.is_path_ambiguous = out.route && report.router.rules().applies_options &&

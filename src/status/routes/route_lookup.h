@@ -12,9 +12,9 @@
 namespace shoal::status {
 
 /// `all` must be the result of `report.list`. The caller must add the information about certificates and about the
-/// user's custom HAProxy configuration lines to the returned lookup.
-[[nodiscard]] admin::RouteLookup look_up_route(std::string_view host_and_path, const admin::RouteList& all,
-                                               const RouteReport& report, const DeclaredRoutes& declared,
-                                               const config::Proxy& settings);
+/// user's custom HAProxy configuration lines to the returned lookup. `port` is the port in the Host header, or empty.
+[[nodiscard]] admin::RouteLookup look_up_route(std::string_view host_and_path, std::string_view port,
+                                               const admin::RouteList& all, const RouteReport& report,
+                                               const DeclaredRoutes& declared, const config::Proxy& settings);
 
 }  // namespace shoal::status

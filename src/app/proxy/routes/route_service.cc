@@ -239,8 +239,9 @@ admin::RouteList RouteService::list() const {
   return report().list(config_.proxy.routes, proxy::own_sections(config_.proxy.lines, "backend"));
 }
 
-admin::RouteLookup RouteService::look_up(std::string_view host_and_path, const admin::RouteList& all) const {
-  return status::look_up_route(host_and_path, all, report(), declared_, config_.proxy);
+admin::RouteLookup RouteService::look_up(std::string_view host_and_path, std::string_view port,
+                                         const admin::RouteList& all) const {
+  return status::look_up_route(host_and_path, port, all, report(), declared_, config_.proxy);
 }
 
 void RouteService::add_blockers(admin::Blockers& out) const {

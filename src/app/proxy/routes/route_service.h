@@ -61,7 +61,8 @@ class RouteService final : public sidecar::RouteJudge {
   /// Returns true if HAProxy has the latest routes, with the options of the versions that the rules have chosen.
   [[nodiscard]] bool is_current() const;
   [[nodiscard]] admin::RouteList list() const;
-  [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path, const admin::RouteList& all) const;
+  [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path, std::string_view port,
+                                           const admin::RouteList& all) const;
   [[nodiscard]] std::size_t refused_tasks() const;
   /// Adds whether HAProxy has the route options of the chosen versions, and how their protection has changed.
   void amend(admin::BackendShares& shares) const;

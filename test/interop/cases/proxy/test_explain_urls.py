@@ -176,3 +176,13 @@ def test_explain_asks_all_proxies_about_a_url_by_gossip(scene):
 def test_explain_asks_all_proxies_about_a_url_through_etcd(scene):
     own_run_directory()
     check_from_outside(scene, etcd.Cluster(scene).settings(value="json"))
+
+
+@test(seconds=120)
+def test_explain_takes_the_variant_that_the_host_header_matches(scene):
+    proxy = Proxy(scene)
+    proxy.wait_serving(routed_task(scene, proxy, "web", APP),
+                       routed_task(scene, proxy, "bare", f"{APP}[host:{APP}]", "only.test[host:only.test]"),
+                       routed_task(scene, proxy, "port", f"{APP}[host:{APP}:81]"))
+    served = [APP, f"{APP}:80/x", f"{APP}:81/x", f"{APP}:82", "only.test"]
+    check_verdicts(proxy, {**{url: ["served"] for url in served}, "only.test:81": ["no_route"]})
