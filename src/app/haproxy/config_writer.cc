@@ -404,6 +404,7 @@ std::vector<haproxy::FileServer> ConfigWriter::known_servers() {
   if (has_file && config_.trust.is_enforced()) sidecar::remove_unsaved_servers(servers, last_pool());
   // The routes that protected a server may have been lost since, so the server waits for the running sidecar.
   std::erase_if(servers, [](const haproxy::FileServer& server) { return server.is_protected; });
+  std::erase_if(servers, [this](const auto& server) { return is_proxys_own_listener(config_.proxy, server.address); });
   if (config_.proxy.is_on && !servers.empty()) remove_refusing_servers(servers);
   return servers;
 }

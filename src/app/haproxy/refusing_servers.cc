@@ -4,6 +4,7 @@
 
 #include "reactor/loop.h"
 #include "reactor/net/connect_probe.h"
+#include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
@@ -28,6 +29,15 @@ void remove_refusing_servers(std::vector<haproxy::FileServer>& servers) {
     loop.run();
   }
   std::erase_if(servers, [](const haproxy::FileServer& server) { return server.address.port == 0; });
+}
+
+bool is_proxys_own_listener(const config::Proxy& settings, const Endpoint& server) {
+  const auto takes = [&server](const std::optional<Endpoint>& listener) {
+    if (!listener || listener->port != server.port) return false;
+    if (!listener->addr.empty() && !listener->addr.is_unspecified()) return same_host(listener->addr, server.addr);
+    return server.addr.is_loopback() || reactor::is_own_address(server.addr);
+  };
+  return settings.is_on && (takes(settings.http) || takes(settings.https));
 }
 
 }  // namespace shoal::app

@@ -18,6 +18,7 @@
 #include "app/haproxy/config_writer.h"
 #include "app/haproxy/connect_result.h"
 #include "app/haproxy/pool_file.h"
+#include "app/haproxy/refusing_servers.h"
 #include "app/haproxy/reload_hints.h"
 #include "app/haproxy/runtime_streams.h"
 #include "app/proxy/routing.h"
@@ -220,6 +221,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     gossip_.start(own_tags_.all());
     tell_core([&](auto& core, Instant now, auto&) { core.restore_tenures(now, last.tenures); });
     for (const sidecar::LastServer& server : last.servers) {
+      if (is_proxys_own_listener(config_.proxy, {server.addr, server.word.port})) continue;
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
     view_.set_trust(gossip_.trust());

@@ -6,7 +6,7 @@ import socket
 import subprocess
 import time
 
-from rig import SHOAL, accepts_tcp, check, hold_true, own_network, runtime, test, wait_until
+from rig import SHOAL, accepts_tcp, check, free_port, hold_true, own_network, runtime, test, wait_until
 from rig.cli.commands import said
 from rig.clients import HeldRequest
 from rig.proxy.authorities import Authority
@@ -246,3 +246,17 @@ def test_a_start_does_not_wait_for_the_last_requests_of_a_proxy_that_is_stopping
     idle = idle_http1(proxy.client, APP)
     check(proxy.stop(SOON) == 0, "the earlier HAProxy has taken the new one's sockets along")
     idle.close()
+
+
+@test(seconds=120)
+def test_a_saved_server_at_the_proxys_own_port_gets_no_request(scene):
+    proxy, port = Proxy(scene), free_port()
+    task = serving_task(scene, proxy, "web", APP, listen=f"127.0.0.1:{port}")
+    saved = pathlib.Path(proxy.dir, "pool.json")
+    wait_until(lambda: saved.exists() and '"web"' in saved.read_text(encoding="utf-8"), 30, "the saved server")
+    proxy.kill()
+    task.signal(signal.SIGQUIT)
+    task.wait(40)
+    proxy.change({"proxy": {"http": f"127.0.0.1:{port}"}})
+    proxy.start()
+    hold_true(lambda: f" {port} " not in proxy.tell("show servers state"), 3, "HAProxy is not its own server")
