@@ -22,11 +22,9 @@ using reactor::ListeningSocket;
 /// Returns the worker's listening sockets, except for the socket on which it is expected to listen.
 std::vector<ListeningSocket> other_listeners(const reactor::WorkerSockets& sockets, const WatchedWorker& worker) {
   std::vector<ListeningSocket> out = sockets.listeners(reactor::inode_of(worker.listener_fd));
-  if (worker.listener_fd < 0) {
-    out.erase(std::remove_if(out.begin(), out.end(),
-                             [&](const ListeningSocket& s) { return s.path.empty() && s.at.port == worker.port.port; }),
-              out.end());
-  }
+  const auto is_expected = [&](const ListeningSocket& s) { return s.path.empty() && s.at.port == worker.port.port; };
+  // If the worker has the right port, its other ports do not explain why it is not ready.
+  if (worker.listener_fd < 0 && std::erase_if(out, is_expected) > 0 && !worker.has_offer) out.clear();
   return out;
 }
 

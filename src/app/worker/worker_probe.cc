@@ -63,7 +63,9 @@ void WorkerProbe::aim(const Endpoint& listener, const IpAddress& advertised, std
     if (std::find(targets_.begin(), targets_.end(), target) == targets_.end()) targets_.push_back(target);
   };
   add(reachable(listener).addr);
-  if (listener.addr.is_unspecified() && !advertised.is_loopback() && reactor::is_own_address(advertised)) {
+  // All of 127.0.0.0/8 is this host's, although its interface has only 127.0.0.1.
+  if (listener.addr.is_unspecified() &&
+      (advertised.is_loopback() ? advertised.is_v4() && listener.addr.is_v4() : reactor::is_own_address(advertised))) {
     add(advertised);
   }
   if (other_port != 0) {

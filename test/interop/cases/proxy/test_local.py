@@ -165,3 +165,16 @@ def test_beside_a_proxy_that_is_not_local_each_way_to_loopback_is_told_to_use_lo
         logs[name].wait_for(advice, 30)
         wait_until(lambda n=name, a=advice: any(f["node"] == n and a in f["seen"] + f["fix"] for f in doctor()), 30,
                    f"doctor's advice for {name}", every=0.3)
+
+
+@test(seconds=90)
+def test_a_worker_on_the_advertised_loopback_address_is_ready(scene):
+    host = RentedServer(scene)
+    code = ("import socket, sys; own = socket.create_server((sys.argv[1], int(sys.argv[2])))\n"
+            "admin = socket.create_server(('127.0.0.1', 0))\n"
+            "while True: own.accept()[0].close()")
+    right, wrong = (host.start(name, "task", "--bind", "127.0.0.20", "--worker-socket", "reserve", "--", PYTHON, "-c",
+                               code, address, "{port}") for name, address in (("a", "127.0.0.20"), ("b", "127.0.0.30")))
+    right.wait_for("worker ready", 20)
+    wrong.wait_for("the worker is not ready yet", 20)
+    check(not wrong.find("wrong port"), "a worker with the right port at another address is blamed for its port")
