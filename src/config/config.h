@@ -290,7 +290,10 @@ struct AuthServer {
   std::string host;
   std::uint16_t port = 0;
   bool uses_tls = false;
-  bool needs_dns = false;  // This is no setting: app/proxy/haproxy/proxy_inputs finds it out.
+  // These three are no settings: app/proxy/haproxy/proxy_inputs finds them out.
+  bool needs_dns = false;
+  std::optional<IpAddress> listed_v4;  // This is the first IPv4 address that /etc/hosts has for `host`.
+  std::optional<IpAddress> listed_v6;  // This is the first IPv6 address there.
   std::string ca_file;               // If this is empty, the system's authorities are trusted.
   std::string target;                // This is the path and query of the request to the server.
   std::vector<std::string> headers;  // These headers of the server's answer are copied into the client's request.

@@ -140,8 +140,15 @@ void write_server_backend(const std::string& name, const config::AuthServer& ser
     words += " ssl verify required ca-file " + (server.ca_file.empty() ? "@system-ca" : server.ca_file);
     words += is_name ? " sni str(" + server.host + ")" : "";
   }
-  out.line({"server auth ", server.host, ":", std::to_string(server.port), " no-check",
-            server.uses_tls ? "" : " no-ssl", words});
+  words.insert(0, server.uses_tls ? " no-check" : " no-check no-ssl");
+  if (!server.listed_v4 || !server.listed_v6) {
+    out.line({"server auth ", server.host, ":", std::to_string(server.port), words});
+    return;
+  }
+  // HAProxy would take only one of the name's addresses, such as ::1 for localhost, and the server may listen on the
+  // other. A refused connection is retried there. The weights spare most requests that retry on a host without IPv6.
+  out.line({"server auth ", to_text(Endpoint{*server.listed_v4, server.port}).view(), words, " weight 256"});
+  out.line({"server auth6 ", to_text(Endpoint{*server.listed_v6, server.port}).view(), words, " weight 1"});
 }
 
 }  // namespace

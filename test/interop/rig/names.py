@@ -1,8 +1,10 @@
 """Runs a DNS server in the test's private network namespace."""
 import json
 import os
+import pathlib
+import subprocess
 
-from rig import PROGRAMS, PYTHON, keeping, own_network
+from rig import PROGRAMS, PYTHON, keeping, own_network, own_tmpfs
 
 
 def name_servers():
@@ -39,3 +41,15 @@ def network_with_names(scene):
     lo = [f"{a}/{128 if ':' in a else 32}" for a in name_servers() if not a.startswith("127.") and a != "::1"]
     own_network(lo)
     return Names(scene)
+
+
+def own_hosts_file(scene):
+    """Gives the test an /etc/hosts of its own as the only source of names, and returns that file."""
+    own_network()
+    os.mkdir(scene.path("etc"))
+    own_tmpfs(scene.path("etc"))
+    subprocess.run(["umount", scene.path("etc")], check=True)
+    for name, text in ("hosts", "127.0.0.1 localhost\n"), ("nsswitch.conf", "passwd: files\nhosts: files\n"):
+        pathlib.Path(scene.path(f"etc/{name}")).write_text(text, encoding="ascii")
+        subprocess.run(["mount", "--bind", scene.path(f"etc/{name}"), f"/etc/{name}"], check=True)
+    return pathlib.Path(scene.path("etc/hosts"))

@@ -19,16 +19,23 @@ namespace {
 constexpr std::size_t kInputFileSizeMax = std::size_t{4} << 20;
 constexpr std::size_t kPageFilesMax = 1000;
 
-/// HAProxy's resolver asks only DNS servers, and would take a server out whose name is known only from this file.
-bool is_in_hosts_file(std::string_view host) {
+/// Finds out where the server's host name is known from. HAProxy's resolver asks only DNS servers, and would take a
+/// server out whose name is known only from /etc/hosts.
+void look_up_in_hosts_file(config::AuthServer& server) {
+  if (!server.backend.empty() || IpAddress::parse(server.host)) return;
+  server.needs_dns = server.host != "localhost";
   const Result<std::string> text = reactor::read_file("/etc/hosts", kInputFileSizeMax);
   for (std::string_view rest = text.ok() ? std::string_view(text.value()) : ""; !rest.empty();) {
     std::string_view line = take_until(rest, '\n');
-    for (line = take_until(line, '#'); !line.empty();) {
-      if (config::lowered(take_word(line)) == host) return true;
+    line = take_until(line, '#');
+    const std::optional<IpAddress> address = IpAddress::parse(take_word(line));
+    while (!line.empty()) {
+      if (config::lowered(take_word(line)) != server.host) continue;
+      server.needs_dns = false;
+      std::optional<IpAddress>& listed = address && address->is_v4() ? server.listed_v4 : server.listed_v6;
+      if (!listed) listed = address;
     }
   }
-  return host == "localhost";
 }
 
 /// Completes a scheme from its files. Returns false if the scheme cannot be used at all.
@@ -40,7 +47,7 @@ bool complete_scheme(const std::string& name, const config::Proxy& settings, con
   };
   if (scheme.server) {
     config::AuthServer& server = *scheme.server;
-    server.needs_dns = server.backend.empty() && !IpAddress::parse(server.host) && !is_in_hosts_file(server.host);
+    look_up_in_hosts_file(server);
     if (server.uses_tls && !settings.has_tls) return close("HAProxy is built without TLS; use an http:// URL");
     if (server.ca_file.empty()) return true;
     const Result<std::string> roots = reactor::read_file(server.ca_file, kInputFileSizeMax);

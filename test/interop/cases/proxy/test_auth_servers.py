@@ -4,6 +4,7 @@ import subprocess
 
 from rig import SHOAL, check, free_port, hold_true, test, wait_until
 from rig.cli import doctor
+from rig.names import own_hosts_file
 from rig.proxy.options import serving
 from rig.proxy.proxy import Proxy
 
@@ -59,3 +60,19 @@ def test_doctor_tells_a_broken_server_from_a_slow_one_and_a_wrong_url_before_any
     for pattern in ("broken .* answers 500", "lost .* answers 404", "slow .* has not answered"):
         doctor.wait_for(proxy, f"auth={pattern}", 30)
     check([name for name in queries if "fault" in proxy.routes()[f"*.{name}.test"]] == ["broken"], proxy.routes())
+
+
+@test(seconds=90)
+def test_an_authentication_server_on_localhost_may_listen_in_either_family(scene):
+    own_hosts_file(scene).write_text("127.0.0.1 localhost\n::1 localhost\n", encoding="ascii")
+    ports = {"four": free_port(), "six": free_port()}
+    proxy = Proxy(scene, more={
+        "proxy.auth": {name: f"forward http://localhost:{port}/check" for name, port in ports.items()}})
+    serving(scene, proxy, "auth", "auth.test", listen=f"127.0.0.1:{ports['four']}")
+    scene.run("six", ["socat", f"TCP6-LISTEN:{ports['six']},bind=[::1],fork,reuseaddr",
+                      f"TCP4:127.0.0.1:{ports['four']}"])
+    serving(scene, proxy, "web", "four.test", "six.test", options=["four.test auth=four", "six.test auth=six"])
+    for host in "four.test", "six.test":
+        for method in "GET", "POST":
+            statuses = [proxy.client.get(host, GOOD, method).status for _ in range(10)]
+            check(statuses == [200] * 10, f"{method} {host} gets {statuses}")

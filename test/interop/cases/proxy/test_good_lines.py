@@ -4,13 +4,12 @@ import os
 import pathlib
 import signal
 import socket
-import subprocess
 
-from rig import (accepts_tcp, check, free_port, hold_true, http_get, keeping, own_network, own_tmpfs, released, test,
-                 wait_until)
+from rig import accepts_tcp, check, free_port, hold_true, http_get, keeping, released, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import said
 from rig.cli.http_port import sample
+from rig.names import own_hosts_file
 from rig.proxy.client import RoutedLoad
 from rig.proxy.options import user_line
 from rig.proxy.proxy import routed_task, serving_task
@@ -19,18 +18,6 @@ from rig.proxy.surroundings import APP, GOOD, NEW, Site, exporter
 from rig.unit_reload import rewrite
 
 NOT_IN_EFFECT = "proxy.lines are not in effect"
-
-
-def own_hosts_file(scene):
-    """Gives the test an /etc/hosts of its own as the only source of names, and returns that file."""
-    own_network()
-    os.mkdir(scene.path("etc"))
-    own_tmpfs(scene.path("etc"))
-    subprocess.run(["umount", scene.path("etc")], check=True)
-    for name, text in ("hosts", "127.0.0.1 localhost\n"), ("nsswitch.conf", "passwd: files\nhosts: files\n"):
-        pathlib.Path(scene.path(f"etc/{name}")).write_text(text, encoding="ascii")
-        subprocess.run(["mount", "--bind", scene.path(f"etc/{name}"), f"/etc/{name}"], check=True)
-    return pathlib.Path(scene.path("etc/hosts"))
 
 
 def check_falls_back(site, lines, reason, is_lossless=True):
