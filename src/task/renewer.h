@@ -84,6 +84,8 @@ class Renewer final {
   /// Takes the next step if it is due. Call this several times a second while is_busy().
   void step(Instant now, const Facts& facts, SupervisorOutbox& out);
 
+  /// Returns true if a renewal has been requested, and its worker has yet to be started.
+  [[nodiscard]] bool is_wanted() const { return requests_ > 0; }
   [[nodiscard]] bool is_renewing() const { return is_wanted() || step_ != Step::kNone; }
   [[nodiscard]] bool is_busy() const { return is_renewing() || supervisor_.former() != 0; }
   /// Returns the ticket of the renewal that is in progress or is about to begin, or 0.
@@ -101,7 +103,6 @@ class Renewer final {
  private:
   enum class Step : std::uint8_t { kNone, kStarting, kTrial, kSharing, kMoving, kChanging, kProbation };
 
-  [[nodiscard]] bool is_wanted() const { return requests_ > 0; }
   [[nodiscard]] bool follows(std::uint32_t generation) const {
     return step_ != Step::kNone && generation == generation_;
   }

@@ -279,7 +279,8 @@ void Supervisor::lose_worker(Instant now, SupervisorOutbox& out) {
   explain_end_after_signal(now, out);
   if (input_.exit.in_background) out.note(Kind::kInBackground, now - worker_.since);
   if (worker_.ready_at != kNever && now - worker_.ready_at >= kProvenAfter) worker_.sequel = Sequel::kByPolicy;
-  if (!is_restarted_after(input_.exit)) return end_task_with_worker(now, out);
+  // A renewal's new worker takes over whatever the restart policy says, because it may be the fix for this very crash.
+  if (!renewal_.is_coming() && !is_restarted_after(input_.exit)) return end_task_with_worker(now, out);
   if (input_.exit.is_failure()) ++crashes_;
   take_exit(now, out);
   deadline(Timer::kReady) = kNever;

@@ -24,8 +24,9 @@
 // The worker's end. With `restart` it is started anew on the same listener, where clients wait meanwhile: at once, then
 // after 1 s doubling to 30 s with jitter, from the beginning when it was ready for a minute. It is withdrawn at once,
 // or after `backlog_wait` unless the new worker is ready by then, and announced again when that is ready. A worker that
-// is not ready in time gets the stop signal, and counts as crashed. Without `restart` its end is the task's. What the
-// first worker's start finds wrong with the program (126, 127) always is.
+// is not ready in time gets the stop signal, and counts as crashed. Without `restart` its end is the task's, unless a
+// renewal's new generation can take over. What the first worker's start finds wrong with the program (126, 127) always
+// ends the task.
 //
 // A renewal's change. Both generations accept on one listener, but a connection that HAProxy keeps belongs to the old
 // one, and a request that goes out on it while the old one closes it is lost. So the task steps aside first: it says
@@ -154,7 +155,7 @@ class Supervisor final {
   void start(Instant now, SupervisorOutbox& out);
   /// Ends the task without a worker, because worker.before has failed. REQUIRES: `start` has not been called.
   void cancel_start(Instant now, std::int32_t exit_code, SupervisorOutbox& out);
-  /// While this is set, the worker is restarted whatever `restart` says. The task's exit would cut worker.before short.
+  /// While this is set, the worker is restarted whatever `restart` says. The task's exit would cancel a renewal.
   void set_always_restarts(bool is_on) { always_restarts_ = is_on; }
   /// Changes these two options. A worker that has started keeps its deadline.
   void set_start_rules(Duration ready_timeout, Restart restart) {

@@ -42,7 +42,10 @@ void BeforeGate::follow() {
   // The requests may have been withdrawn after the command has succeeded.
   if (!is_first_ && !renewal_.renewer().is_renewing()) is_prepared_ = false;
   if (!is_first_ && !is_prepared_ && !command_.is_running() && settings_.drop_preparation()) handler_.on_idle();
-  task_.supervisor.set_always_restarts(!is_first_ && (command_.is_running() || is_prepared_));
+  // The renewal that waits for its turn may bring the fix for a crash, so that crash must not end the task.
+  const bool renewal_waits =
+      task_.supervisor.has_ready_worker() && (queued_.requests > 0 || renewal_.renewer().is_wanted());
+  task_.supervisor.set_always_restarts(!is_first_ && (command_.is_running() || is_prepared_ || renewal_waits));
   if (is_due()) timer_.at(task_.loop.now());
 }
 

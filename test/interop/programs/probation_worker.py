@@ -5,6 +5,7 @@
 
 FILE has a JSON object, which is read once at the start, as a program would be:
     version      Responses carry the header "X-Worker: NAME VERSION".
+    start_after  Listen only after this many seconds, or once a file with this path exists.
     crash_after  Exit with status 3 after this many seconds, or once a file with this path exists.
     sick_after   Answer /health with 503 after this many seconds.
     status       Answer all other requests with this status.
@@ -53,6 +54,8 @@ def serve(server):
 
 
 def main():
+    while "start_after" in PLAN and not is_due("start_after"):
+        time.sleep(0.05)
     is_passed = "LISTEN_FDS" in os.environ
     server = http.server.ThreadingHTTPServer(("127.0.0.1", int(os.environ.get("PORT", 0))), Answer, not is_passed)
     if is_passed:

@@ -278,14 +278,14 @@ TEST_CASE("a renewal while a restart waits is that start, at once") {
 }
 
 TEST_CASE("the serving worker's end during a renewal") {
-  SUBCASE("is the task's where nothing is restarted; both generations end") {
+  SUBCASE("ends a task that restarts nothing only if the new worker fails too") {
     Trace t = renewing();
-    t.started(2).exited(3);
-    CHECK(t.take() == "depart 0, close, signal 15 of 2, signal 9, leave");
-    t.left();
-    CHECK(t.take() == "");
-    t.exited(0, 2);
-    CHECK(t.take() == "exit 3");
+    CHECK(t.started(2).exited(3).take() == "withdraw, signal 9");
+    Trace crashed = t;
+    CHECK(crashed.exited(4, 2).left().take() == "depart 0, close, signal 9 of 2, leave, exit 4");
+    Trace late = t;
+    CHECK(late.after(60s).exited(0, 2).left().take() == "depart 0, close, signal 15 of 2, leave, exit 75");
+    CHECK(t.ready(2).take() == "announce");
   }
   SUBCASE("makes the new one the only one where it would be restarted") {
     Trace t = renewing({.restart = Restart::kOnFailure});

@@ -182,6 +182,40 @@ def test_a_probation_survives_the_old_workers_crash_a_drain_a_second_renewal_and
 
 
 @test(seconds=90)
+def test_a_reload_goes_on_if_the_old_worker_crashes_while_the_new_one_starts(scene):
+    site, gate = Site(scene, "a", SHORT), scene.path("gate")
+    task = site.tasks[0]
+    old, = children_of(task.pid)
+    site.install("v2", start_after=gate)
+    command = reload(task)
+    wait_until(lambda: len(children_of(task.pid)) == 2, 20, "the new worker's start")
+    os.kill(old, signal.SIGKILL)
+    wait_until(lambda: not os.path.exists(f"/proc/{old}"), 10, "the old worker's end")
+    pathlib.Path(gate).touch()
+    end(command)
+    site.expect("a v2")
+
+
+@test(seconds=90)
+def test_a_reload_goes_on_if_the_old_worker_crashes_while_the_renewal_waits_for_its_turn(scene):
+    # The first worker ignores this stop signal, so the second renewal has to wait for it.
+    site = Site(scene, "a", {"worker": {"probation": "1s", "stop_signal": "SIGWINCH"}})
+    task = site.tasks[0]
+    first, = children_of(task.pid)
+    site.install("v2")
+    end(reload(task))
+    second, = set(children_of(task.pid)) - {first}
+    site.install("v3")
+    command = reload(task)
+    hold_true(lambda: command.poll() is None and len(children_of(task.pid)) == 2, 2, "the renewal's wait")
+    os.kill(second, signal.SIGKILL)
+    end(command)
+    site.expect("a v3")
+    for worker in children_of(task.pid):
+        os.kill(worker, signal.SIGKILL)
+
+
+@test(seconds=90)
 def test_shoal_renew_waits_for_the_warm_up_and_the_probation_counts_towards_it(scene):
     site = Site(scene, "ab", {"task": {"warm_up": "8s"}, **SHORT})
     with site.traffic() as traffic:
