@@ -162,7 +162,8 @@ TaskReload::Result TaskReload::objection() const {
   if (new_backend != backend && !backend.empty() && !wanted_.is_given("task.backend") &&
       !wanted_.is_given("task.service") && wanted_.config.trust.token == parts_.config.trust.token) {
     return {"its backend would change from `" + backend + "`, because task.backend is not set",
-            "set task.backend = " + config::in_quotes(backend) + " and reload again, or restart the task"};
+            "set task.backend = " + config::in_quotes(backend) +
+                " and reload again; a restart under another name would fail requests until the new worker is ready"};
   }
   if (const std::vector<std::string> keys = keys_for_restart(); !keys.empty()) {
     return {config::restart_refusal(keys), config::restart_fix("task")};

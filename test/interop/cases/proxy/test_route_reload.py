@@ -96,6 +96,15 @@ def test_a_reload_changes_the_routes_at_every_proxy_through_etcd(scene):
     change_routes_at_two_proxies(scene, by_etcd=True)
 
 
+@test(seconds=60)
+def test_a_reload_that_would_rename_the_backend_advises_to_keep_the_name(scene):
+    proxy, routes = Proxy(scene), ["www.test", "data.test"]
+    task = serving_task(scene, proxy, "data", "data.test")
+    reload_with(task, 1, ['set task.backend = "data.test" and reload again', "would fail requests"], route=routes)
+    reload_with(task, route=routes, backend="data.test")
+    proxy.client.expect({"www.test": "data", "data.test": "data"})
+
+
 def protected_site(scene, **worker):
     site = Site(scene, "", {"worker": {"probation": "3s", **worker}}, proxy=Proxy(scene, more=WITH_STAFF))
     task = site.task("a", {"task": {"backend": "web", "route": ["old.test"], "route_option": ["auth=staff"]}})
