@@ -39,6 +39,7 @@ void adapt(admin::Status& status) {
   for (admin::Blocker& blocker : status.blockers) adapt_fix(blocker.fix);
   if (status.exposure) adapt_fix(status.exposure->fix);
   if (!status.task) return;
+  for (admin::Guess& guess : status.task->guesses) adapt_fix(guess.fix);
   for (admin::SidecarRow& row : status.task->sidecars) row.reason = adapted(row.reason);
 }
 

@@ -242,6 +242,10 @@ std::vector<admin::Guess> WorkerProcesses::guesses() const {
   // After a second start that has failed too, the task goes back to what it tried first.
   const bool withholds_offer = last_second_start_ == status::SecondStartCause::kOfferMisused;
   if (withholds_offer ? !ports.offered : !ports.given[0].is_passed()) facts.second_start = last_second_start_;
+  const std::string variable = "PORT=" + std::to_string(facts.port);
+  for (const auto* variables : {&launch_.inherited, &launch_.env}) {
+    if (std::find(variables->begin(), variables->end(), variable) != variables->end()) facts.is_in_port_variable = true;
+  }
   port_watch_.describe(facts);
   return status::guesses_of(facts);
 }

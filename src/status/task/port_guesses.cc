@@ -9,8 +9,14 @@ constexpr char kStopsFirst[] =
     "a renewal stops the worker first, because its port is fixed, so requests wait, and a broken release takes the "
     "site down unless another task serves it";
 
-/// `--listen` alone would make shoal listen on the port, and some servers then take the next free one.
-std::string flags_for(const std::string& port) { return "`--listen " + port + " --worker-socket reserve`"; }
+// A reload refuses a change of task.listen or worker.socket.
+constexpr char kAndRestart[] = ", and restart the task";
+
+std::string listen_setting(const std::string& port) { return "task.listen = \"" + port + "\""; }
+std::string socket_setting(const std::string& value) { return "worker.socket = \"" + value + "\""; }
+
+/// task.listen alone would make shoal listen on the port, and some servers then take the next free one.
+std::string settings_for(const std::string& port) { return listen_setting(port) + " and " + socket_setting("reserve"); }
 
 admin::Guess ambiguous_guess(std::uint16_t port, const std::vector<std::uint16_t>& rivals) {
   std::string others;
@@ -19,20 +25,23 @@ admin::Guess ambiguous_guess(std::uint16_t port, const std::vector<std::uint16_t
           .seen = "shoal guessed that port " + std::to_string(port) +
                   " is for requests, but the worker has also opened " + others,
           .cost = "if the guess is wrong, requests reach a port that is not meant for them",
-          .fix = "name the right port, as in " + flags_for(std::to_string(rivals.front())) + " or " +
-                 flags_for(std::to_string(port)),
+          .fix = "name the right port with " + listen_setting(std::to_string(rivals.front())) + " or " +
+                 listen_setting(std::to_string(port)) + ", set " + socket_setting("reserve") + kAndRestart,
           .ambiguous = true};
 }
 
 admin::Guess own_port_guess(const PortFacts& facts) {
   const std::string port = std::to_string(facts.port);
+  const std::string origin =
+      facts.is_in_port_variable ? "which your variable PORT names" : "which the worker opened by itself";
+  const std::string remedy = facts.is_in_port_variable ? "remove PORT from the worker's variables"
+                                                       : "set " + socket_setting("reserve") +
+                                                             " and give the server shoal's port, as in `--port {port}`";
   admin::Guess out{.kind = "own_port",
-                   .seen = "shoal guessed that port " + port + ", which the worker opened by itself, is for requests",
+                   .seen = "shoal guessed that port " + port + ", " + origin + ", is for requests",
                    .cost = facts.stops_first ? kStopsFirst : "the task's start waits until the worker seems idle",
-                   .fix =
-                       "add `--worker-socket reserve` and give the server shoal's port, as in `--port {port}`, so that "
-                       "the old worker serves until the new one works; or keep this port with " +
-                       flags_for(port)};
+                   .fix = remedy + ", so that the old worker serves until the new one works, or keep this port with " +
+                          settings_for(port) + "; then restart the task"};
   if (facts.rejected_port != 0) {
     out.cost += "; requests first went to port " + std::to_string(facts.rejected_port) +
                 ", and will again when the whole task restarts";
@@ -47,20 +56,21 @@ admin::Guess second_start_guess(const PortFacts& facts) {
   admin::Guess out{.kind = "second_start",
                    .seen = "shoal guessed that the worker binds its port itself, because its first start failed",
                    .cost = "each start of the task runs the worker twice",
-                   .fix = "add `--worker-socket reserve`"};
-  if (facts.second_start == SecondStartCause::kNoReuseAddress) out.fix = "add `--worker-socket reserve-close`";
+                   .fix = "set " + socket_setting("reserve")};
+  if (facts.second_start == SecondStartCause::kNoReuseAddress) out.fix = "set " + socket_setting("reserve-close");
   if (facts.second_start == SecondStartCause::kOfferMisused) {
     out.seen = "shoal withholds PORT, because the worker bound that port where HAProxy cannot reach it";
-    out.fix = "add `--worker-socket pass`";
+    out.fix = "set " + socket_setting("pass");
   }
   if (facts.second_start == SecondStartCause::kSignalsParent) {
     out.seen = "shoal passes no socket, because the worker seems to take LISTEN_FDS for a restart of its own";
   }
   if (facts.source == task::PortSource::kOwn) {
-    out.fix = "add " + flags_for(std::to_string(facts.port));
+    out.fix = "set " + settings_for(std::to_string(facts.port));
   } else if (facts.stops_first) {
     out.cost.append("; ").append(kStopsFirst);
   }
+  out.fix += kAndRestart;
   return out;
 }
 
@@ -75,7 +85,7 @@ std::vector<admin::Guess> guesses_of(const PortFacts& facts) {
     out.push_back({.kind = "offered_port",
                    .seen = "the worker listens on the port that shoal offered in PORT",
                    .cost = "",
-                   .fix = "add `--worker-socket reserve`"});
+                   .fix = "set " + socket_setting("reserve") + kAndRestart});
   }
   return out;
 }
@@ -97,7 +107,7 @@ void say_second_start(Log& log, SecondStartCause cause) {
                     {{"reason",
                       "it seems to take LISTEN_FDS for a restart of its own, and to send its parent SIGTERM, as Gitea "
                       "does; this time it gets no socket"},
-                     {"fix", "to skip the first attempt, add " + flags_for("PORT") + " with the server's port"}});
+                     {"fix", "to skip the first attempt, set " + settings_for("PORT") + " with the server's port"}});
   }
   log.info(kEvent, {{"reason", "it has failed while shoal held its port; this time it can bind the port itself"},
                     {"fix", cause == SecondStartCause::kPortWasHeld

@@ -19,6 +19,7 @@ struct PortFacts {
   task::PortSource source = task::PortSource::kNone;
   SecondStartCause second_start = SecondStartCause::kNone;
   bool stops_first = false;             // True if a renewal stops the old worker before it starts the new one.
+  bool is_in_port_variable = false;     // True if the user has set the worker's variable PORT to `port`.
   std::vector<std::uint16_t> rivals{};  // Each of these ports of the worker could be the right one as well.
   std::uint16_t rejected_port = 0;      // The task has served on this port before it found a better one.
 };

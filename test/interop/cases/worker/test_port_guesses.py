@@ -73,10 +73,21 @@ def test_a_later_port_takes_no_requests_and_doctor_objects_only_to_a_doubt(scene
     tasks["other"].log.wait_for("the worker's port is in doubt", 30)
     hold_true(lambda: all(site.answer(name) == answers[name] for name in tasks), 3, "the main ports")
     [finding] = doctor(tasks["other"])
-    check(finding["severity"] == "warning" and f"--listen {rival}" in finding["fix"], f"doctor says {finding}")
+    check(finding["severity"] == "warning" and f'task.listen = "{rival}"' in finding["fix"], f"doctor says {finding}")
     [finding] = doctor(tasks["gauges"])
     check(finding["severity"] == "info" and "a broken release" in finding["matters"], f"doctor says {finding}")
-    check(f"--listen {site.port('gauges')}" in tasks["gauges"].command("status"), "status does not name the flag")
+    setting = f'task.listen = "{site.port("gauges")}"'
+    check(setting in tasks["gauges"].command("status"), "status does not name the setting")
+
+
+@test(seconds=60)
+def test_doctor_names_the_variable_that_fixes_a_port_and_spells_its_fix_as_the_user_does(scene):
+    port, command = free_port(), [PYTHON, PORT_WORKER, "app@PORT"]
+    task = scene.task(Site(scene).sidecar, "web", more={"worker": {"command": command}}, env={"PORT": str(port)})
+    [finding] = wait_until(lambda: doctor(task), 30, "the finding")
+    check("your variable PORT" in finding["seen"], f"doctor says {finding}")
+    for words in ("remove PORT", 'worker.socket = "reserve"', "restart the task"):
+        check(words in finding["fix"], f"doctor says {finding}")
 
 
 @test(seconds=120)
