@@ -281,6 +281,10 @@ class ConfigText : private ConfigLines {
     write_retries();
     lines({".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
     if (user_mentions("timeout")) line({"http-request set-timeout server 1h if ", kIsGrpc});
+    // Only a `use-server` of the user's can send a request to `server next` with the client's own Shoal-Backend header.
+    const bool may_choose_server = has_own_lines ? options_.is_for_editing || user_mentions("use-server")
+                                                 : mentions(lines_for(lines_, "sections"), "use-server");
+    if (may_choose_server) line({haproxy::kBackendHeaderGuard});
     if (!has_own_lines) write_shortcut();
     if (budget_.bytes > 0) write_admission_rules(budget_, free_sticky_counter(), *this);
     if (options_.has_lua) {

@@ -28,6 +28,7 @@ constexpr std::array kAddedLines = std::to_array<AddedLine>({
     {"http-request set-var(txn.shoal_next)", Sharing::kRule,
      "The hand-over: after a reload, the old process passes requests on to the new one."},
     {"http-request set-header Shoal-Backend", Sharing::kRule},
+    {kBackendHeaderGuard, Sharing::kRule},
     {"http-request del-header Shoal-Cookie if", Sharing::kRule},
     {"http-request disable-l7-retry if", Sharing::kRule},
     {"http-request set-timeout", Sharing::kRule},

@@ -339,6 +339,7 @@ class OldProcessReview {
       write_request_rule(fix, section,
                          concat({"http-request set-var(txn.shoal_next) be_name if ", condition_for(backend)}));
       write_request_rule(fix, section, concat({"http-request set-header Shoal-Backend %[be_name] if ", kGoesToNext}));
+      write_request_rule(fix, section, std::string(kBackendHeaderGuard));
     }
     backend.is_http ? write_http_rules(fix, backend) : skip_content_rules(fix, section);
     fix.write(section, concat({"use-server ", name, " if ", backend.is_http ? kGoesToNext : kIsStranded}));

@@ -30,6 +30,10 @@ inline constexpr std::string_view kIsStale =
 inline constexpr std::string_view kIsStranded = "{ stopping } { be_conn_free eq 0 }";
 inline constexpr std::string_view kGoesToNext = "{ var(txn.shoal_next) -m found }";
 inline constexpr std::string_view kCameFromOld = "{ var(txn.shoal_backend) -m found }";
+/// Removes a client's own Shoal-Backend header. The hand-over's frontend trusts that header, and a rule of the
+/// operator's may send an ordinary request there.
+inline constexpr std::string_view kBackendHeaderGuard =
+    "http-request del-header Shoal-Backend unless { var(txn.shoal_next) -m found }";
 /// This is the id of the server through which the hand-over forwards requests. Stick tables remember servers by id, so
 /// reusing the id of a removed server would send its former clients here. No other server gets 2^20, since HAProxy
 /// assigns ids from 1 upwards and shoal avoids multiples of 2^20 for tasks (server_id.h).

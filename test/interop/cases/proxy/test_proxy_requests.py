@@ -51,6 +51,16 @@ def test_clients_cannot_forge_forwarded_headers(scene):
 
 
 @test()
+def test_a_client_that_names_the_hand_overs_server_cannot_choose_a_backend(scene):
+    rule = "use-server %[urlp(id)] if { urlp(id) -m found }"
+    proxy = Proxy(scene, more={"haproxy.backend.web": {"lines": rule}})
+    proxy.wait_serving(routed_task(scene, proxy, "web", APP, backend="web"), routed_task(scene, proxy, "in", "in.test"))
+    check(proxy.client.get(f"{APP}/?id=none").worker == "web", "an unknown server's name fails the request")
+    answer = proxy.client.get(f"{APP}/?id=next", [("Shoal-Backend", "in.test")])
+    check(answer.status == 503, f"a client picks the backend: {answer}")
+
+
+@test()
 def test_a_trusted_load_balancer_keeps_its_forwarded_headers(scene):
     proxy = Proxy(scene, https=True, more={"proxy": {"trusted": ["127.0.0.0/8"]}})
     serving_task(scene, proxy, "web", APP)
