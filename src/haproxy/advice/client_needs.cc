@@ -1,8 +1,10 @@
 #include "haproxy/advice/client_needs.h"
 
 #include <algorithm>
+#include <cctype>
 #include <map>
 
+#include "haproxy/advice/server_counts.h"
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {
@@ -86,10 +88,78 @@ Names restored_variables(const ConfigReview& review, const ConfigSection& sectio
   return restored;
 }
 
+/// Returns true if `word` has a sample fetch or a log alias that describes the server or the connection to it.
+bool reads_server(std::string_view word) {
+  for (std::size_t at = word.find('%'); at != std::string_view::npos; at = word.find('%', at + 1)) {
+    std::string_view alias = word.substr(at + 1);
+    if (alias.starts_with('%')) ++at;
+    if (alias.starts_with('{')) alias.remove_prefix(alias.find('}') + 1);
+    std::size_t size = 0;
+    while (size < alias.size() && std::isalnum(static_cast<unsigned char>(alias[size])) != 0) ++size;
+    if (size > 0 && is_one_of(alias.substr(0, size), "s si sp bi bp")) return true;
+  }
+  return !names_in(word, {"srv_name", "srv_id", "bc_dst", "bc_src", "ssl_bc", "ssl_s_"}, " [").empty();
+}
+
+/// Returns the first response rule that reads the server, directly or through an ACL, or null.
+const ConfigLine* find_naming_rule(const std::vector<const ConfigLine*>& lines) {
+  Names acls;
+  const auto reads = [&acls](std::string_view word) {
+    return reads_server(word) || acls.contains(word.substr(word.starts_with('!') ? 1 : 0));
+  };
+  for (const ConfigLine* line : lines) {
+    const bool is_acl = line->word(0) == "acl";
+    if (line->words.size() < 3 || !(is_acl || is_one_of(line->word(0), "http-response http-after-response")) ||
+        line->mentions("shoal_") || std::none_of(line->words.begin() + 2, line->words.end(), reads))
+      continue;
+    if (!is_acl) return line;
+    acls.insert(line->word(1));
+  }
+  return nullptr;
+}
+
+/// Returns true if the rule computes a server's name that can come out as `name`.
+bool may_compute(const ConfigLine& use_server, std::string_view name) {
+  const std::string_view pattern = use_server.word(1);
+  const std::size_t computed = pattern.find('%');
+  return computed != std::string_view::npos && name.starts_with(pattern.substr(0, computed));
+}
+
 }  // namespace
 
-ClientNeeds::ClientNeeds(const ConfigReview& review) : review_(review) {
+std::string ClientNeed::reason() const {
+  switch (cause) {
+    case Cause::kComputedServer: return "a computed `use-server` can choose the hand-over's server";
+    case Cause::kConnectionSlots: return "`connslots` also counts the hand-over's server";
+    case Cause::kServerInResponse: return concat({"`", keyword, "` would see the hand-over's server as the worker"});
+    case Cause::kConnection: break;
+  }
+  return concat({"`", keyword, "` needs the client's own connection"});
+}
+
+std::string ClientNeed::remedy() const {
+  switch (cause) {
+    case Cause::kComputedServer: return "begin the computed name with a constant, as in `use-server web-%[urlp(id)]`";
+    case Cause::kConnectionSlots: return "use `be_conn_free` or `queue` in place of `connslots`";
+    case Cause::kServerInResponse: return "let the worker name itself in its response";
+    case Cause::kConnection: break;
+  }
+  return concat({"let `", keyword, "` read only the request and its addresses",
+                 kind == Kind::kCorrectness ? ", as `sni req.hdr(host),field(1,:)` does" : ""});
+}
+
+ClientNeeds::ClientNeeds(ConfigReview& review) : review_(review) {
   for (const ConfigSection& section : review.config.sections()) {
+    if (!section.is_frontend() && !section.is_backend()) continue;
+    const std::vector<const ConfigLine*> lines = review.lines_of(section);
+    if (const ConfigLine* const rule = find_naming_rule(lines)) naming_rules_.emplace(&section, rule);
+    // `connslots` adds up all servers that are not down. `nbsrv`, `be_conn_free` and `avg_queue` skip the hand-over's
+    // server for its weight of 0. `be_conn`, `be_sess_rate` and `queue` count requests, each once per process.
+    for (const ConfigLine* line : lines) {
+      for (const ServerCount& count : counts_in(review, section, *line)) {
+        if (count.fetch == "connslots") read_by_connslots_.insert(count.backend);
+      }
+    }
     if (!section.is_frontend()) continue;
     for (const ConfigLine* bind : review.config.find_all(section, "bind"))
       has_tls_clients_ |= std::find(bind->words.begin(), bind->words.end(), "ssl") != bind->words.end();
@@ -98,8 +168,37 @@ ClientNeeds::ClientNeeds(const ConfigReview& review) : review_(review) {
 
 ClientNeed ClientNeeds::of(const ReviewedBackend& backend) const {
   const Names restored = restored_variables(review_, *backend.section);
-  ClientNeed need = in_servers(backend, restored);
-  return need.kind != ClientNeed::Kind::kNone ? need : in_rules(*backend.section, restored);
+  ClientNeed need = against_server(backend);
+  if (need.kind == ClientNeed::Kind::kNone) need = in_servers(backend, restored);
+  if (need.kind == ClientNeed::Kind::kNone) need = in_rules(*backend.section, restored);
+  return need.kind != ClientNeed::Kind::kNone ? need : in_responses(backend);
+}
+
+ClientNeed ClientNeeds::against_server(const ReviewedBackend& backend) const {
+  std::vector<std::string_view> names;
+  for (const ServerLine& server : backend.servers) {
+    if (server.kind == ServerLine::Kind::kHandOver) names.push_back(server.line->word(1));
+  }
+  if (names.empty()) names = {"next", "hand-over"};  // The patch would choose one of these names.
+  for (const ConfigLine* rule : review_.config.find_all(*backend.section, "use-server")) {
+    if (std::any_of(names.begin(), names.end(), [rule](std::string_view name) { return may_compute(*rule, name); }))
+      return {ClientNeed::Kind::kCorrectness, "use-server", ClientNeed::Cause::kComputedServer};
+  }
+  if (!read_by_connslots_.contains(&backend)) return {};
+  return {ClientNeed::Kind::kCorrectness, "connslots", ClientNeed::Cause::kConnectionSlots};
+}
+
+/// Response rules run in the old process, where the server of a handed-over request is the hand-over's.
+ClientNeed ClientNeeds::in_responses(const ReviewedBackend& backend) const {
+  if (!backend.is_http || naming_rules_.empty()) return {};
+  std::vector<const ConfigSection*> sections = {backend.section};
+  sections.insert(sections.end(), backend.frontends.begin(), backend.frontends.end());
+  sections.insert(sections.end(), review_.dynamic_frontends.begin(), review_.dynamic_frontends.end());
+  for (const ConfigSection* section : sections) {
+    if (const auto found = naming_rules_.find(section); found != naming_rules_.end())
+      return {ClientNeed::Kind::kAffinity, std::string(found->second->word(0)), ClientNeed::Cause::kServerInResponse};
+  }
+  return {};
 }
 
 ClientNeed ClientNeeds::in_servers(const ReviewedBackend& backend, const Names& restored) const {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "haproxy/advice/client_needs.h"
 #include "haproxy/advice/config_review.h"
 #include "haproxy/advice/hand_over_socket.h"
 #include "haproxy/advice/shipped_rules.h"
@@ -41,6 +42,14 @@ constexpr AdviceText kLeadsNowhere = {
 constexpr AdviceText kHeaderNotSet = {
     Severity::kError, "`server %1` of the backend %0 leads to the frontend %2 without setting Shoal-Backend",
     "when one reload quickly follows another, requests fail, or reach the backend that the client names"};
+constexpr const char* kDisturbsRule = "the backend %0 has a hand-over, but %1";
+constexpr AdviceText kChosenByClients = {
+    Severity::kError, kDisturbsRule,
+    "a client can send requests through the hand-over, past the rules of any backend or round in a loop"};
+constexpr AdviceText kChosenInVain = {Severity::kWarning, kDisturbsRule, "a request that names that server gets 503",
+                                      "%2"};
+constexpr AdviceText kCountedAsWorker = {Severity::kError, kDisturbsRule,
+                                         "the rule gets a wrong number, usually -1, for every request"};
 constexpr AdviceText kOpenToClients = {
     Severity::kError, "the frontend %0 routes by the header Shoal-Backend and has the `bind` %1",
     "a client that connects there can choose any backend", "keep one `bind` there, on a UNIX socket or 127.0.0.1"};
@@ -83,6 +92,7 @@ class HandOverReview {
  public:
   explicit HandOverReview(ConfigReview& review)
       : review_(review),
+        client_needs_(review),
         unix_bind_(review.config.find_global("unix-bind")),
         chroot_(review.config.find_global("chroot")),
         user_(review.config.find_global("user")) {
@@ -99,6 +109,7 @@ class HandOverReview {
     const std::string_view address = server.line->word(2);
     const std::string key = socket_key(address, chroot_ == nullptr ? "" : chroot_->word(1));
     is_certain_ = true;
+    check_rules(backend, server);
     if (server.weight > 0) report(kHandOverHasWeight, backend, server, {name}).append(*server.line, "weight 0");
     if (!server.words.has("id") && sticks_across_reloads(review_.config, section))
       report(kHandOverTakesId, backend, server, {name}).append(*server.line, kHandOverId);
@@ -152,6 +163,33 @@ class HandOverReview {
   }
 
  private:
+  /// Reports the operator's rules that treat the hand-over's server as a worker.
+  void check_rules(const ReviewedBackend& backend, const ServerLine& server) {
+    const ClientNeed need = client_needs_.against_server(backend);
+    if (need.kind == ClientNeed::Kind::kNone) return;
+    const bool is_chosen = need.cause == ClientNeed::Cause::kComputedServer;
+    if (is_chosen && drops_clients_header(backend)) {
+      report(kChosenInVain, backend, server, {need.reason(), need.remedy()});
+      return;
+    }
+    Fix fix = report(is_chosen ? kChosenByClients : kCountedAsWorker, backend, server, {need.reason()});
+    fix.remove(*server.line).remove(*server.chosen_by);
+    // Without the hand-over, the old process must follow the clients' cookies itself.
+    for (const ConfigLine* rule : review_.config.find_all(*backend.section, "ignore-persist if")) {
+      if (rule->text(2) == kIsStale || rule->text(2) == kIsStranded) fix.remove(*rule);
+    }
+    fix.note("to keep the hand-over instead, " + need.remedy());
+  }
+
+  /// Returns true if no request can leave the backend's rules with a Shoal-Backend header from its client.
+  [[nodiscard]] bool drops_clients_header(const ReviewedBackend& backend) const {
+    for (const ConfigLine* line : review_.lines_of(*backend.section)) {
+      if (line->text() == kBackendHeaderGuard) return backend.is_http;
+      if (line->starts_with("http-request allow") && line->text(3) != kCameFromOld) break;
+    }
+    return false;
+  }
+
   void check_inherited(const ReviewedBackend& backend, const ServerLine& server) {
     const auto undo = [&](const AdviceText& text, std::string_view keyword, std::string_view value, const char* words) {
       const ServerWord* const word = server.words.find(keyword);
@@ -275,6 +313,7 @@ class HandOverReview {
   }
 
   ConfigReview& review_;
+  const ClientNeeds client_needs_;
   const ConfigLine* unix_bind_;
   const ConfigLine* chroot_;
   const ConfigLine* user_;

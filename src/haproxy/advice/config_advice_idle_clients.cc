@@ -86,6 +86,8 @@ class IdleClientReview {
     if (backend.use != nullptr && review_.routes_elsewhere(section))
       return "and `listen " + section.name + "` cannot hand their requests over";
     if (need.kind == ClientNeed::Kind::kNone) return obstacle_in_rules(section);
+    if (need.cause != ClientNeed::Cause::kConnection)
+      return concat({"and in the backend ", section.name, " ", need.reason()});
     return concat({"and `", need.keyword, "` in the backend ", section.name,
                    " needs the client's own connection, which a handed-over request lacks"});
   }

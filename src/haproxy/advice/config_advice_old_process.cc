@@ -43,26 +43,21 @@ constexpr AdviceText kRepeatsAddress = {
 constexpr AdviceText kRulesRunTwice = {Severity::kWarning,
                                        "rules of the backend %0 run again for a request that is handed over",
                                        "it can be rewritten twice, or redirected because the next process sees no TLS"};
-constexpr const char* kCannotHandOver =
-    "the backend %0 can have no hand-over, because `%1` needs the client's own connection";
-constexpr AdviceText kHandOverHasItsPrice = {
-    Severity::kInfo, kCannotHandOver, kFailsAtTwoReloads,
-    "the patch adds the hand-over if `%1` reads only the request and its addresses, as `sni req.hdr(host),field(1,:)` "
-    "does"};
-constexpr AdviceText kStrandsIdleClients = {
-    Severity::kWarning, kCannotHandOver, kUsesStaleServers,
-    "write `no option idle-close-on-response` into its frontends, or let `%1` read only the request and its addresses, "
-    "as `sni req.hdr(host),field(1,:)` does"};
-constexpr const char* kHandsOverWithoutClient =
-    "the backend %0 hands requests over, but `%1` needs the client's own connection";
+// In the next findings, %1 is ClientNeed::reason() and %2 is ClientNeed::remedy().
+constexpr const char* kCannotHandOver = "the backend %0 can have no hand-over, because %1";
+constexpr AdviceText kHandOverHasItsPrice = {Severity::kInfo, kCannotHandOver, kFailsAtTwoReloads,
+                                             "the patch adds the hand-over if you %2"};
+constexpr AdviceText kStrandsIdleClients = {Severity::kWarning, kCannotHandOver, kUsesStaleServers,
+                                            "write `no option idle-close-on-response` into its frontends, or %2"};
+constexpr const char* kHandsOverWithoutClient = "the backend %0 hands requests over, but %1";
 constexpr const char* kHowToKeepClient =
-    "let `%1` read only the request and its addresses, as `sni req.hdr(host),field(1,:)` does; or remove the backend's "
-    "hand-over, and write `no option idle-close-on-response` into its frontends";
+    "%2; or remove the backend's hand-over, and write `no option idle-close-on-response` into its frontends";
 constexpr AdviceText kHandOverMisleads = {
     Severity::kWarning, kHandsOverWithoutClient,
     "after a reload a request can be served without the client's TLS name, certificate or variables", kHowToKeepClient};
-constexpr AdviceText kHandOverLosesAffinity = {Severity::kInfo, kHandsOverWithoutClient, kIdleClientStrays,
-                                               "let `%1` read only the request and its addresses"};
+constexpr AdviceText kHandOverLosesAffinity = {Severity::kInfo, kHandsOverWithoutClient, kIdleClientStrays, "%2"};
+constexpr AdviceText kHandOverHidesServer = {Severity::kInfo, kHandsOverWithoutClient,
+                                             "after a reload a response can name the server `next`", "%2"};
 constexpr std::string_view kFrontendHead =
     "# Receives the requests that a replaced HAProxy hands over. Never add a bind that clients can reach.\n"
     "frontend shoal-next";
@@ -177,7 +172,7 @@ class OldProcessReview {
     };
     const ClientNeed need = client_needs_.of(backend);
     if (need.kind == ClientNeed::Kind::kCorrectness)
-      return report_client_need(backend, server == backend.servers.end() ? nullptr : &*server, need.keyword);
+      return report_client_need(backend, server == backend.servers.end() ? nullptr : &*server, need);
     if (server == backend.servers.end()) {
       Fix fix = report(decision == nullptr ? kLacksHandOver : kLacksHandOverServer, section.header);
       return write_hand_over(fix, backend, decision);
@@ -186,7 +181,10 @@ class OldProcessReview {
     if (decision != nullptr && backend.is_empty_at_start) check_dated_cookie(section);
     if (!backend.is_http) check_stand_ins(backend, rule);
     if (!has_idle_clients) return;
-    if (need.kind == ClientNeed::Kind::kAffinity) review_.hint(kHandOverLosesAffinity, section, {need.keyword});
+    if (need.kind == ClientNeed::Kind::kAffinity) {
+      review_.hint(need.cause == ClientNeed::Cause::kConnection ? kHandOverLosesAffinity : kHandOverHidesServer,
+                   section, {need.reason(), need.remedy()});
+    }
     if (!rule.mentions("be_conn_free") || rule.mentions("||")) return check_existing(backend, rule);
     Fix fix = report(kHandsOverLate, rule);
     // A hand-over without txn.shoal_next has an older form, which runs the backend's rules in both processes. Remove
@@ -200,14 +198,16 @@ class OldProcessReview {
  private:
   /// Reports a backend that would serve a handed-over request wrongly. The patch gives it no hand-over, because a 503
   /// in a rare race is better than a response from the wrong site. `hand_over` is null unless it has one already.
-  void report_client_need(const ReviewedBackend& backend, const ServerLine* hand_over, std::string_view keyword) {
+  void report_client_need(const ReviewedBackend& backend, const ServerLine* hand_over, const ClientNeed& need) {
     const ConfigSection& section = *backend.section;
     if (hand_over != nullptr) {
-      review_.report(kHandOverMisleads, section, *hand_over->line, {keyword});
+      // review_hand_over() has reported the other causes.
+      if (need.cause == ClientNeed::Cause::kConnection)
+        review_.report(kHandOverMisleads, section, *hand_over->line, {need.reason(), need.remedy()});
     } else if (backend.is_http && backend.has_idle_clients) {
-      review_.report(kStrandsIdleClients, section, section.header, {keyword});
+      review_.report(kStrandsIdleClients, section, section.header, {need.reason(), need.remedy()});
     } else {
-      review_.hint(kHandOverHasItsPrice, section, {keyword});
+      review_.hint(kHandOverHasItsPrice, section, {need.reason(), need.remedy()});
     }
   }
 

@@ -536,8 +536,8 @@ TEST_CASE("lines that name a server of shoal's are reported") {
       {with_frontend("http-request set-header a %[srv_conn(shoal/shoal-1)]", with(slot_line)), "`srv_conn`",
        uses_slots},
       {with(old + "backend b\nserver a 10.0.0.1:2 track shoal/old-a"), "`track` names the server shoal/old-a", adopts},
-      {with("use-server %[req.hdr(a)] if TRUE"), "computes a server's name"},
-      {with(old + "use-server %[req.hdr(a)] if TRUE"), ""},
+      {with("use-server old-%[req.hdr(a)] if TRUE"), "computes a server's name"},
+      {with(old + "use-server old-%[req.hdr(a)] if TRUE"), ""},
   });
 }
 
@@ -546,7 +546,7 @@ TEST_CASE("whatever sees the empty backend after a reload is reported") {
   const std::string no_hold = changed("http-request lua.shoal_hold ");
   const std::string sorry = "use_backend sorry if { nbsrv(shoal) lt 1 }\n";
   const std::string monitor = "acl dead nbsrv(shoal) lt 1\nmonitor fail if dead\n";
-  const std::string deny = "http-request deny unless { connslots(shoal) gt 0 }\n";
+  const std::string deny = "http-request deny unless { be_conn_free(shoal) gt 0 }\n";
   check_cases({
       {no_hold, "error: the backend shoal has no hold"},
       {no_hold, "warning: the backend shoal has no hold", writes_file},
@@ -574,7 +574,7 @@ TEST_CASE("whatever sees the empty backend after a reload is reported") {
       {with_frontend("use_backend sorry if { nbsrv(other) lt 1 }\nacl unused nbsrv(shoal) lt 1"), ""},
       {with_frontend("http-request" + start_hold + monitor), "write `tcp-request content lua.shoal_hold_at_start"},
       {with_frontend("tcp-request inspect-delay 6s\ntcp-request content" + start_hold + monitor), "replaced before"},
-      {with_frontend(deny + "http-request" + start_hold), "`connslots`"},
+      {with_frontend(deny + "http-request" + start_hold), "`be_conn_free`"},
       {with_frontend("http-request" + start_hold + deny), ""},
       {with("http-request return status 503 if { nbsrv eq 0 } !{ stopping }"), ""},
   });
@@ -733,7 +733,7 @@ TEST_CASE("a hand-over that loses what the backend reads from the client's conne
   for (const char* options : {"ssl sni req.hdr(host),field(1,:)", "ssl sni str(fe_name)", "proxy-v2-options crc32c",
                               "send-proxy-v2-ssl no-send-proxy-v2-ssl", "set-proxy-v2-tlv-fmt(0xE1) %[src]"})
     CHECK(findings(packaged(), options) == 0);
-  for (const char* lines : {"use-server a if { ssl_c_used }", "use-server %[ssl_fc_sni] if TRUE", "option forwarded",
+  for (const char* lines : {"use-server a if { ssl_c_used }", "use-server a%[ssl_fc_sni] if TRUE", "option forwarded",
                             "acl tls ssl_fc\ntcp-response content reject if !tls", "use-fcgi-app php"})
     CHECK(findings(with(lines), "check") == 1);
   for (const char* lines : {"use-server fe_1 if LOCALHOST", "option forwarded for", "http-request deny if !{ ssl_fc }",
@@ -747,6 +747,41 @@ TEST_CASE("a hand-over that loses what the backend reads from the client's conne
   CHECK(findings(setting("req.hdr(host)"), "ssl sni var(txn.name)") == 0);
   CHECK(findings(setting("ssl_fc_sni"), "ssl sni var(txn.name)") == 1);
   CHECK(findings(with("http-request set-var(txn.name) req.hdr(host)"), "ssl sni var(txn.name)") == 1);
+}
+
+TEST_CASE("rules that choose or count the hand-over's server are reported") {
+  const std::string server = "server web-a 10.0.0.1:1 weight 100\n";
+  const std::string computed = server + "use-server %[urlp(id)] if { urlp(id) -m found }";
+  const std::string guard(kBackendHeaderGuard);
+  const std::string chosen = "the backend shoal has a hand-over, but a computed `use-server`";
+  const std::string counted = "error: the backend shoal has a hand-over, but `connslots`";
+  check_cases({
+      {replaced(with(computed), guard, ""), "error: " + chosen},
+      {replaced(with(computed), guard, "http-request allow if METH_GET\n" + guard), "error: " + chosen},
+      {with(computed), "warning: " + chosen},
+      {with(server + "use-server n%[urlp(id)] if TRUE"), "warning: " + chosen},
+      {with(server + "use-server web-%[urlp(id)] if TRUE"), ""},
+      {with("http-request deny if { connslots lt 1 }"), counted},
+      {with_frontend("acl full connslots(shoal) lt 1"), counted},
+      {with("http-request deny if { be_conn_free eq 0 } || { avg_queue gt 9 }"), ""},
+  });
+}
+
+TEST_CASE("a response rule that would name the hand-over's server gets a hint") {
+  const auto hints = [](const std::string& text) {
+    SidecarUse sidecar = sidecar_with({"shoal"});
+    sidecar.wants_hints = true;
+    const std::vector<ConfigAdvice> found = advise_for(text, sidecar);
+    return std::count_if(found.begin(), found.end(),
+                         [](const ConfigAdvice& advice) { return advice.seen.ends_with("server as the worker"); });
+  };
+  for (const std::string value : {"%s", "SRV=%s;", "%si:%sp", "%{+Q}s", "%[srv_name]", "1 if { srv_id 1 }"}) {
+    CHECK(hints(with("http-response set-header X " + value)) == 1);
+    CHECK(hints(with_frontend("http-after-response set-header X " + value)) == 1);
+  }
+  CHECK(hints(with("acl first srv_id 1\nhttp-response set-header X 1 if !first")) == 1);
+  for (const std::string value : {"%sslv", "100%%s", "%b", "%[src]", "%{"})
+    CHECK(hints(with("http-response set-header X " + value)) == 0);
 }
 
 }  // namespace config_advice_test
