@@ -74,7 +74,6 @@ constexpr std::string_view kReadsBackend =
 constexpr std::string_view kRestoresCookies =
     "http-request set-header Cookie %[req.fhdr(Shoal-Cookie)] if { req.fhdr(Shoal-Cookie) -m found }\n"
     "http-request del-header Shoal-Cookie\n";
-constexpr std::string_view kAddsNoAddress = "option forwardfor except 0.0.0.0/0 if-none";
 
 /// Returns the server options that cancel what the hand-over server would inherit from `default-server`.
 std::string undo_defaults(const ServerWords& defaults) {
@@ -127,16 +126,29 @@ struct HandOverNeeds {
       timeouts.insert(line.word(2));
     if (line.word(0) != "option") return;
     if (first == "forwardfor") {
-      options.emplace(kAddsNoAddress);
+      has_forwardfor = true;
       trusts_ipv6_proxy |= line.mentions(":");
     }
-    if (first == "originalto") options.insert("option originalto except 0.0.0.0/0");
+    if (first == "originalto") has_originalto = true;
     if (is_one_of(first, "accept-invalid-http-request accept-unsafe-violations-in-http-request"))
       options.insert(line.text());
   }
 
+  /// Returns the option with which the receiving frontend keeps a backend's `option forwardfor` from adding an IPv4
+  /// address again. For an IPv6 client, which includes every client of a `v4v6` bind, the option would itself add a
+  /// header in backends that want none. It therefore names a header that requests have already. A backend's own option
+  /// overrides that name.
+  [[nodiscard]] std::string_view forwardfor() const {
+    return has_ipv6_clients ? "option forwardfor except 0.0.0.0/0 header Host if-none"
+                            : "option forwardfor except 0.0.0.0/0 if-none";
+  }
+  /// `option originalto` has no `if-none`, so the receiving frontend can use it only if all clients have IPv4.
+  [[nodiscard]] bool exempts_originalto() const { return has_originalto && !has_ipv6_clients; }
+
   std::set<std::string> options;        // The frontend that receives handed-over requests needs these `option` lines.
   std::set<std::string_view> timeouts;  // These are the timeouts that `set-timeout` rules change.
+  bool has_forwardfor = false;
+  bool has_originalto = false;
   bool has_ipv6_clients = false;
   bool trusts_ipv6_proxy = false;
 };
@@ -242,7 +254,7 @@ class OldProcessReview {
     const ConfigLine* const adds = review_.config.find(section, "option forwardfor");
     const ConfigLine* const own = review_.config.find(*shared_, "option forwardfor");
     if (adds == nullptr || adds->mentions("if-none") || (own != nullptr && shared_->has(*own))) return;
-    review_.report(kRepeatsAddress, section, *adds).write(*shared_, kAddsNoAddress);
+    review_.report(kRepeatsAddress, section, *adds).write(*shared_, needs_.forwardfor());
   }
 
   /// Upgrades a hand-over frontend from an earlier shoal release to restore cookies from Shoal-Cookie. Because the
@@ -381,6 +393,8 @@ class OldProcessReview {
   [[nodiscard]] std::string http_frontend(std::string_view bind_line) const {
     std::string options;
     for (const std::string_view option : needs_.options) options.append(option) += '\n';
+    if (needs_.has_forwardfor) options.append(needs_.forwardfor()) += '\n';
+    if (needs_.exempts_originalto()) options += "option originalto except 0.0.0.0/0\n";
     return concat({kFrontendHead, "\n", bind_line, "\ntimeout client 24d\nmode http\noption idle-close-on-response\n",
                    options, kReadsBackend, kRestoresCookies, "use_backend %[var(txn.shoal_backend)]"});
   }
@@ -436,14 +450,30 @@ class OldProcessReview {
     fix.append(line, concat({"!", kCameFromOld}));
   }
 
-  /// Returns the header to which the new process would add an IPv6 client's address a second time, or an empty string.
-  /// The hand-over frontend prevents the duplicate for IPv4 with `option forwardfor except 0.0.0.0/0`. It cannot exempt
-  /// IPv6 as well, because `except` accepts only one network.
-  [[nodiscard]] std::string_view header_repeated_for_ipv6(const ConfigSection& section) const {
-    const ConfigLine* const option = review_.config.find(section, "option forwardfor");
-    if (option == nullptr || option->mentions("if-none") || !needs_.has_ipv6_clients || needs_.trusts_ipv6_proxy)
-      return {};
-    return word_after(*option, "header").empty() ? "X-Forwarded-For" : word_after(*option, "header");
+  /// Keeps the backend's options from adding their headers twice. The new process deletes the header that the old one
+  /// has added, and then adds it again. A rule cannot delete one of several headers of a name, so the receiving
+  /// frontend exempts IPv4 clients from the option where it can. Its `except` accepts only one network.
+  void drop_added_headers(Fix& fix, const ConfigSection& section) const {
+    constexpr std::string_view kIsIpv6 = " { src -m sub : }";
+    const auto drop = [&](const ConfigLine& option, std::string_view usual, std::string_view condition) {
+      const std::string_view header = word_after(option, "header").empty() ? usual : word_after(option, "header");
+      write_missing(fix, section, concat({"http-request del-header ", header}),
+                    concat({kCameFromOld, condition, " { req.fhdr_cnt(", header, ") eq 1 }"}));
+    };
+    const ConfigLine* option = review_.config.find(section, "option forwardfor");
+    if (option != nullptr && !option->mentions("if-none") && needs_.has_ipv6_clients && !needs_.trusts_ipv6_proxy)
+      drop(*option, "X-Forwarded-For", kIsIpv6);
+    option = review_.config.find(section, "option forwarded");
+    // This option appends to a header that the client has sent, so the rule must count values instead of lines.
+    if (option != nullptr) drop(*option, "Forwarded", " { req.hdr_cnt(Forwarded) eq 1 }");
+    option = review_.config.find(section, "option originalto");
+    const bool is_exempt = shared_ == nullptr
+                               ? needs_.exempts_originalto()
+                               : review_.config.find(*shared_, "option originalto except 0.0.0.0/0") != nullptr;
+    if (option == nullptr || (is_exempt && !needs_.has_ipv6_clients)) return;
+    const std::string_view network = word_after(*option, "except");
+    drop(*option, "X-Original-To",
+         concat({is_exempt ? kIsIpv6 : "", network.empty() ? "" : concat({" !{ dst ", network, " }"})}));
   }
 
   void write_missing(Fix& fix, const ConfigSection& section, std::string_view action,
@@ -478,10 +508,7 @@ class OldProcessReview {
     // The old process enforces timeouts from `set-timeout` rules, so the new process must not time out earlier.
     for (const std::string_view timeout : needs_.timeouts)
       write_missing(fix, section, concat({"http-request set-timeout ", timeout, " 24d"}), kCameFromOld);
-    if (const std::string_view header = header_repeated_for_ipv6(section); !header.empty()) {
-      write_missing(fix, section, concat({"http-request del-header ", header}),
-                    concat({kCameFromOld, " { src -m sub : } { req.fhdr_cnt(", header, ") eq 1 }"}));
-    }
+    drop_added_headers(fix, section);
     skip_http_rules(fix, section);
     skip_content_rules(fix, section);
     if (passes_cookies()) copy_cookies(fix, backend);

@@ -42,9 +42,16 @@ CHOSEN_LATER = {
     "a_late_request_and_the_proxy_protocol": ("client_tls_by_proxy_protocol", "late_requests", "late client gets conn"),
     "a_late_request_and_a_frontends_variable": ("frontend_variable", "late_requests", "another worker"),
     "a_route_by_a_servers_cookie": ("cookie_route", "returning_clients", "another backend"),
+    "a_computed_server": ("computed_server", "new_clients", "a new client gets"),
+    "connslots": ("connslots", "new_clients", "a new client gets 418"),
+    "a_response_that_names_its_server": ("server_in_response", "late_requests", "late client gets connection"),
+    "forwardfor_and_ipv6": ("ipv6_forwardfor", "late_requests", "x-forwarded-for"),
+    "originalto_and_ipv6": ("ipv6_originalto", "late_requests", "x-original-to"),
+    "option_forwarded": ("forwarded", "late_requests", "forwarded" if VERSION >= (2, 8) else None),
 }
 SLOW = ("long_idle_clients", "a_patient_check", "a_queue_without_a_timeout", "httpclose_overridden_by_server_close",
-        "a_late_request_and_the_proxy_protocol")
+        "a_late_request_and_the_proxy_protocol", "a_response_that_names_its_server", "forwardfor_and_ipv6",
+        "originalto_and_ipv6", "option_forwarded")
 # This configuration is typical for HAProxy's official image, which starts HAProxy as an unprivileged user.
 WITHOUT_SOCKET = """global
     httpclient.ssl.verify none

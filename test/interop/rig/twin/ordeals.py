@@ -205,6 +205,16 @@ class Trial:
         self._bring_back(side, "c")
         return harms
 
+    @staticmethod
+    def new_clients(side):
+        """Checks that requests reach the first backend, even if they name the hand-over's server and another
+        backend."""
+        outcomes = set()
+        for headers in ({}, {"X-Pick": "next"}, {"X-Pick": "next", "Shoal-Backend": SECOND}):
+            with Client(side) as client:
+                outcomes.add(client.ask(headers=headers).outcome)
+        return {f"a new client gets {outcome}" for outcome in outcomes - set("abc")}
+
     def returning_clients(self, side):
         """Checks that a client of the second backend returns there by its cookie alone."""
         with Client(side) as client:
@@ -317,4 +327,4 @@ class Trial:
 
 
 ALL_ORDEALS = ("idle_clients", "many_reloads", "empty_backend", "some_errors", "failing_check", "two_dead_workers",
-               "long_queue", "kept_connections", "late_requests")
+               "long_queue", "kept_connections", "late_requests", "new_clients")

@@ -7,6 +7,7 @@ import re
 
 from rig import POOL
 from rig.twin.files import SECOND_TASK, add_lines, split
+from rig.twin.keywords import VERSION
 from rig.twin.table import SECOND
 
 LEGACY = "legacy"  # This backend has no tasks, and keeps its `server` line in both HAProxies.
@@ -36,6 +37,8 @@ backend {POOL}
 """
 LEGACY_BACKEND = f"backend {LEGACY}; server s {{neighbour}} check"
 TLS_BIND = (r"bind \S+\{http_port\}.*", r"\g<0>\n    bind 127.0.0.1:{peer_port} ssl crt {pem}")
+# HAProxy sees the clients of this bind as IPv6 clients, as it sees those of a `v4v6` bind.
+MAPPED_BIND = (r"bind 127.0.0.1:\{http_port\}", "bind ::ffff:127.0.0.1:{http_port}")
 COOKIE = "cookie SRV insert indirect"
 SORRY = f"backend sorry; http-request return status 418; {LEGACY_BACKEND}"
 
@@ -77,6 +80,15 @@ TRAITS = {
     "client_tls_by_proxy_protocol": {"edit": TLS_BIND, "servers": "send-proxy-v2-ssl"},
     "frontend_variable": {"frontend": "http-request set-var(txn.key) req.hdr(x-key)",
                           "backend": "balance hash var(txn.key); hash-type consistent"},
+    # These traits have rules that can see the hand-over's server.
+    "computed_server": {"backend": "use-server %[req.hdr(x-pick)] if { req.hdr(x-pick) -m found }"},
+    "connslots": {"frontend": f"use_backend sorry if {{ connslots({POOL}) lt 1 }}", "sections": SORRY,
+                  "servers": "maxconn 100 maxqueue 100"},
+    "server_in_response": {"backend": "http-response set-header x-rule %sp"},
+    # These traits make one backend add a header to each request.
+    "ipv6_forwardfor": {"edit": MAPPED_BIND, "backend": "option forwardfor"},
+    "ipv6_originalto": {"edit": MAPPED_BIND, "backend": "option originalto"},
+    "forwarded": {"backend": "option forwarded" if VERSION >= (2, 8) else ""},
 }
 # With these traits, tasks cannot replace the `server` lines, so the ordeals that stop a task do not apply.
 TRAITS_WITHOUT_TASKS = {
@@ -86,9 +98,12 @@ TRAITS_WITHOUT_TASKS = {
 
 
 def random_traits(seed, count):
-    """Returns `count` random trait names. At most one of them has "sections", so that no backend is defined twice."""
+    """Returns `count` random trait names. At most one of them has "sections", so that no backend is defined twice.
+
+    The IPv6 traits are left out. If a request has the added header already, they meet a documented limit."""
     chance, chosen = random.Random(seed), []
-    for name in chance.sample(sorted(TRAITS), len(TRAITS)):
+    names = sorted(name for name in TRAITS if not name.startswith("ipv6_"))
+    for name in chance.sample(names, len(names)):
         if "sections" not in TRAITS[name] or not any("sections" in TRAITS[other] for other in chosen):
             chosen.append(name)
     return chosen[:count]
