@@ -10,7 +10,7 @@ namespace shoal::task {
 struct Sight {
   Instant until = kNever;  // Every HAProxy has been seen at this time or later. This is kNever if there is none.
   bool is_lost = false;    // True while some HAProxy's sidecar is absent or silent.
-  // The probation lasts up to this much longer, because the worker has got requests and has answered none so far.
+  // The probation lasts up to this much longer, because the worker's latest requests are unanswered or have failed.
   Duration answer_wait{};
 };
 
@@ -24,16 +24,13 @@ class ProbationClock {
   void start(Instant now, Duration length);
   void follow(Instant now, const Sight& sight);
 
-  [[nodiscard]] bool is_over(Instant now) const {
-    return (left_ <= Duration{} && (answer_wait_ == Duration{} || now >= ends_at_ + answer_wait_)) ||
-           now >= ends_at_ + kDelayMost;
-  }
+  [[nodiscard]] bool is_over(Instant now) const { return left_ <= -answer_wait_ || now >= ends_at_ + kDelayMost; }
   /// Returns true if the probation would be over if every HAProxy had been seen all the time.
   [[nodiscard]] bool is_overdue(Instant now) const { return now >= ends_at_; }
 
  private:
   Duration length_{};
-  Duration left_{};
+  Duration left_{};  // This is negative while the probation is prolonged.
   Duration answer_wait_{};
   Instant counted_until_{};
   Instant ends_at_{};

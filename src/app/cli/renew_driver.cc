@@ -294,7 +294,9 @@ class OneRenewal {
                  "the new worker has replaced the old one, but " + rotation.note);
     }
     if (!task_.report.probation_ms && run_.probation > Duration{}) {
-      watch_until(run_.probation, "the new worker is on probation", [] { return false; });
+      const Instant ends_at = client_.host.now() + run_.probation;
+      watch_until(run_.probation + cli::ChangeJudge::kAnswerWait, "the new worker is on probation",
+                  [&] { return client_.host.now() >= ends_at && !watch_.awaits_answer(); });
       if (!watch_.has_seen_requests(task_.name)) task_.report.is_untested = true;
     }
     is_in_rotation_ = rotation.note.empty();

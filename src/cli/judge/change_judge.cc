@@ -87,6 +87,9 @@ bool ChangeJudge::awaits_answer() const {
     for (const auto& [backend, silence] : watched.silences) {
       if (silence.has_begun()) return true;
     }
+    for (const auto& [backend, spell] : watched.spells) {
+      if (spell.has_begun()) return true;
+    }
   }
   return false;
 }
@@ -190,6 +193,7 @@ void ChangeJudge::count_own_requests(Instant now, const TaskRow& row, Watched& w
   struct Seen {
     std::uint32_t waiting = 0;
     bool has_answered = false;
+    RequestTally fresh;
   };
   std::map<std::string, Seen> by_backend;
   for (const auto& [sidecar, server] : row.servers) {
@@ -200,8 +204,12 @@ void ChangeJudge::count_own_requests(Instant now, const TaskRow& row, Watched& w
     Seen& seen = by_backend[server->pool];
     if (server->traffic) seen.waiting += server->traffic->waiting.value_or(0);
     seen.has_answered |= fresh.requests > fresh.failures;
+    seen.fresh += fresh;
   }
-  for (const auto& [backend, seen] : by_backend) watched.silences[backend].update(now, seen.waiting, seen.has_answered);
+  for (const auto& [backend, seen] : by_backend) {
+    watched.silences[backend].update(now, seen.waiting, seen.has_answered);
+    watched.spells[backend].update(now, seen.fresh, best_old_version(backend).failure_rate(), watched.part);
+  }
   if (!switch_ || now - switch_->at < kSwitchEffectWithin) return;
   for (const auto& [backend, tally] : watched.requests) {
     const double served = tally.requests - tally.failures;
@@ -273,6 +281,9 @@ void ChangeJudge::judge_requests(const std::string& name, const TaskRow& row, co
         tally.refuses_nearly_all(std::max(old.window.refusal_rate(), old.latest.refusal_rate()), watched.part)) {
       return report(Casualty::Kind::kFailsRequests, name, "answers nearly all of its requests with a 4xx status");
     }
+  }
+  for (const auto& [backend, spell] : watched.spells) {
+    if (spell.is_conclusive()) return report(Casualty::Kind::kFailsRequests, name, "fails most of its requests");
   }
   for (const auto& [backend, silence] : watched.silences) {
     const OldVersion old = best_old_version(backend);

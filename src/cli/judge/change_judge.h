@@ -20,6 +20,7 @@
 #include <utility>
 
 #include "base/time.h"
+#include "cli/judge/failing_spell.h"
 #include "cli/judge/request_tally.h"
 #include "cli/judge/silence.h"
 #include "cli/tasks/task_table.h"
@@ -45,6 +46,7 @@ class ChangeJudge {
 
   /// A probation lasts up to this much longer while awaits_answer() is true.
   static constexpr Duration kAnswerWait = 15s;
+  static_assert(kAnswerWait > FailingSpell::kLongTime, "failures that begin in a probation must reach a verdict");
 
   ChangeJudge() = default;
   /// The tag `version_tag` tells the old versions apart. Without it, they count as one.
@@ -71,7 +73,7 @@ class ChangeJudge {
   [[nodiscard]] const std::optional<Casualty>& casualty() const { return casualty_; }
   /// Returns true if a watched task has got requests, and has not been seen to answer any of late. It may have only
   /// long polls. But it may also hang, which a sidecar takes some seconds to tell, and longer if HAProxy reloads
-  /// meanwhile. Also returns true if the task has failed its only requests, which are too few for a verdict.
+  /// meanwhile. Also returns true if the task has failed most of its latest requests, which allow no verdict yet.
   [[nodiscard]] bool awaits_answer() const;
   /// Returns true if the task is watched, and has served a request since without failing it.
   [[nodiscard]] bool has_seen_requests(const std::string& task) const;
@@ -96,7 +98,8 @@ class ChangeJudge {
     std::map<std::string, RequestTally> requests;  // The keys are backends.
     bool is_asked = false;
     bool has_answered = false;
-    std::map<std::string, Silence> silences{};  // The keys are backends.
+    std::map<std::string, Silence> silences{};     // The keys are backends.
+    std::map<std::string, FailingSpell> spells{};  // The keys are backends.
     std::uint32_t old_crashes = 0;
   };
   struct OldVersion {

@@ -31,12 +31,16 @@ void RequestTally::limit(double most) {
 }
 
 bool RequestTally::fails_most(double old_failure_rate, double part) const {
-  const double excused = old_failure_rate * requests;
-  const double own = failures - excused;
+  const double own = failures - old_failure_rate * requests;
+  return own >= (failures >= requests ? kFailuresLeastWithoutSuccess : kFailuresLeast) &&
+         suggests_failure(old_failure_rate, part);
+}
+
+bool RequestTally::suggests_failure(double old_failure_rate, double part) const {
   // The old rate is itself an estimate. If it is high, the few requests that it leaves prove nothing.
   if (old_failure_rate > 0.5) return false;
-  return own >= (failures >= requests ? kFailuresLeastWithoutSuccess : kFailuresLeast) &&
-         2 * own > (requests - excused) * part;
+  const double excused = old_failure_rate * requests;
+  return 2 * (failures - excused) > (requests - excused) * part;
 }
 
 bool RequestTally::refuses_nearly_all(double old_refusal_rate, double part) const {

@@ -23,6 +23,8 @@ struct RequestTally {
   /// Returns true if more than half of the requests failed that a version with `old_failure_rate` would have served.
   /// A few stray errors never suffice. If the new version got only a `part` of the requests, only that part counts.
   [[nodiscard]] bool fails_most(double old_failure_rate, double part = 1) const;
+  /// Works like fails_most(), but a single failure can suffice.
+  [[nodiscard]] bool suggests_failure(double old_failure_rate, double part) const;
   [[nodiscard]] double refusal_rate() const { return requests > 0 ? refusals / requests : 0; }
   /// Works like fails_most() for 4xx responses. Clients cause those too, so this demands more evidence.
   [[nodiscard]] bool refuses_nearly_all(double old_refusal_rate, double part) const;

@@ -72,6 +72,30 @@ TEST_CASE("the judge notices failed requests behind the good ones that the forme
   CHECK(pair.look().empty());
 }
 
+TEST_CASE("the judge keeps its verdict open while the latest requests fail, until they recover or go on for 10 s") {
+  Pair pair;
+  pair.change();
+  pair.serve(true, 500, 0);
+  pair.look();
+  CHECK_FALSE(pair.judge.awaits_answer());
+  for (int second = 0; second < 10; ++second) {
+    pair.serve(true, 3, 3);
+    CHECK(pair.look().empty());
+    CHECK(pair.judge.awaits_answer());
+  }
+  SUBCASE("they go on") {
+    pair.serve(true, 3, 3);
+    CHECK(pair.look() == "fails most of its requests");
+  }
+  SUBCASE("they recover") {
+    for (int second = 0; second < 10; ++second) {
+      pair.serve(true, 3, 0);
+      CHECK(pair.look().empty());
+    }
+    CHECK_FALSE(pair.judge.awaits_answer());
+  }
+}
+
 TEST_CASE("the judge does not count the errors that the old version had too") {
   Pair pair;
   pair.serve(false, 100, 45);

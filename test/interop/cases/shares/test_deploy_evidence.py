@@ -5,7 +5,7 @@ import os
 import pathlib
 import threading
 
-from rig import POOL, PROGRAMS, PYTHON, check, http_get, test, wait_until
+from rig import POOL, PROGRAMS, PYTHON, check, hold_true, http_get, test, wait_until
 from rig.cli.commands import ask, end, run
 from rig.clients import Traffic
 from rig.shares.deployments import background, behind_a_proxy, runs
@@ -151,3 +151,20 @@ def test_evidence_a_version_that_answers_only_400_is_taken_back_by_deploy_and_re
         pathlib.Path(mode).write_text("status=400", encoding="ascii")
         run(old, "renew", 1, ["a 4xx status"])
     check(http_get(service.port, "/")[0] == 200, "the old worker does not serve")
+
+
+@test(seconds=90)
+def test_evidence_a_version_that_begins_to_fail_late_in_the_probation_is_rejected(scene):
+    service = behind_a_proxy(scene)
+    old = start_serving(service)
+    with Traffic(service.port, rate=6, seconds=80) as traffic:
+        names = ("late-1", "late-2")  # A task that failed alone would be ejected, which the judge notices anyway.
+        tasks = [service.task(name, "v2") for name in names]
+        command = service.begin("version=v2 --count 2 --probation 10s", background(*tasks))
+        wait_until(lambda: any(name in names for _, _, name in list(traffic.answers)), 40, "the switch")
+        hold_true(lambda: command.poll() is None, 7, "the probation")
+        for name in names:
+            pathlib.Path(scene.path(f"{name}.mode")).write_text("status=500", encoding="ascii")
+        end(command, 1, ["switching back"])
+    check(runs(old), "the old task was stopped")
+    service.check_serves("old")

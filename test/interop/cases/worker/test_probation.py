@@ -60,6 +60,19 @@ def test_on_the_same_socket_the_errors_of_a_worker_that_is_not_yet_ready_are_no_
         run(site.proxy, "renew a", 1, ["fails most of its requests", "the old worker is still serving"])
 
 
+@test(seconds=90)
+def test_a_worker_that_begins_to_fail_late_in_the_probation_of_a_reload_is_rejected(scene):
+    site = Site(scene, "a")
+    with site.traffic():
+        site.install("v2", fail_after=scene.path("fail"))
+        command = reload(site.tasks[0])
+        await_probation(command, "a")
+        hold_true(lambda: command.poll() is None, 6, "the probation")
+        pathlib.Path(scene.path("fail")).touch()
+        end(command, 1, ["fails most of its requests", "the old worker is still serving"])
+    site.expect("a v1")
+
+
 @test(seconds=120)
 def test_a_program_that_crashes_on_probation_costs_none_of_five_tasks(scene):
     site = Site(scene, "abcde")
