@@ -9,6 +9,7 @@
 #include "app/cli/client/local_tasks.h"
 #include "app/cli/deploy_routes.h"
 #include "app/cli/etcd_tasks.h"
+#include "app/cli/own_token.h"
 #include "app/cli/rollout_check.h"
 #include "app/cli/rollout_driver.h"
 #include "app/cli/share_driver.h"
@@ -75,6 +76,7 @@ class DeployDriver {
       }
       for (const std::string& note : routes_.on_snapshot(client_.host.now(), seen.value())) pass_on({"note", note});
       deployment_.keep_old(routes_.why_keep_old());
+      deployment_.set_token_time(token_time(client_));
       const cli::DeployStep step = deployment_.next(client_.host.now());
       for (const cli::DeployNews& news : deployment_.take_news()) pass_on(news);
       if (step.kind == Kind::kEnd) return finish(deployment_.end());
@@ -96,7 +98,9 @@ class DeployDriver {
   }
 
   Result<cli::DeploySnapshot> fetch_patiently() {
-    const Duration patience = deployment_.unjudged_warning().empty() ? kDeployMemberWait : kProbationMemberWait;
+    const Duration usual = deployment_.unjudged_warning().empty() ? kDeployMemberWait : kProbationMemberWait;
+    // No query can succeed once the command's token has expired.
+    const Duration patience = std::min(usual, token_time(client_).left.value_or(usual));
     const Pace pace{kForever, kDeployPauseFirst, 1s, has_snapshot_ ? patience : Duration{}};
     const Instant tells_at = client_.host.now() + kDeploySilenceMost;
     bool has_told = false;

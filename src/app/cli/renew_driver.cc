@@ -8,6 +8,7 @@
 
 #include "admin/output_lines.h"
 #include "app/cli/client/share_client.h"
+#include "app/cli/own_token.h"
 #include "app/cli/renew_targets.h"
 #include "app/cli/renew_watch.h"
 #include "base/safe_text.h"
@@ -93,6 +94,8 @@ class OneRenewal {
       watch_.take(before);
     }
     if (!await_spare_slot(before)) return;
+    if (std::string why = why_token_is_short(announced); !why.empty())
+      return end(RenewResult::kRefused, std::move(why));
     warn_of_maintenance(before, announced);
     if (watch_.casualty() || !follow_task()) return;
     tell_directory();
@@ -132,6 +135,13 @@ class OneRenewal {
   }
 
  private:
+  /// The token must last for this task's probation, and at the first task for those of all the others.
+  [[nodiscard]] std::string why_token_is_short(std::span<const cli::TaskRenewal> tasks) const {
+    const auto is_untouched = [](const cli::TaskRenewal& task) { return task.result == RenewResult::kUntouched; };
+    const int count = std::max(static_cast<int>(std::count_if(tasks.begin(), tasks.end(), is_untouched)), 1);
+    return token_time(client_).why_too_short(count * run_.probation + cli::ChangeJudge::kAnswerWait);
+  }
+
   /// This is no refusal, because such a task has no better way to get its new program.
   void warn_if_last_server() {
     const Result<cli::ClusterSnapshot> cluster = client_.cluster();

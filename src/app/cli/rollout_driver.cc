@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "app/cli/own_token.h"
 #include "app/cli/rollout_check.h"
 #include "app/cli/share_driver.h"
 #include "app/common/process.h"
@@ -74,6 +75,7 @@ class RolloutDriver {
     while (rollout_.phase() != Phase::kEnded) {
       const bool is_due = (rollout_.must_set_rule() || stop_.code != 0) && failing_since_ == kNever;
       pause(is_due ? Duration{} : next_pause());
+      if (stop_.code == 0 && !rollout_.has_failed()) stop_ = check_token();
       if (stop_.code != 0 && !rollout_.has_failed()) {
         rollout_.on_interrupted();
         if (rollout_.has_failed()) tell_change(rollout_.step(), false);
@@ -104,6 +106,16 @@ class RolloutDriver {
   void pause(Duration time) {
     client_.host.pause(time);
     if (auto error = client_.interruption()) stop_ = *std::move(error);
+  }
+
+  /// Returns an error if the rollout must end now, while its token still allows a rollback.
+  [[nodiscard]] Error check_token() const {
+    const cli::TokenTime token = token_time(client_);
+    if (token.is_running_out()) return {1, "the operator's token is about to expire; get a new one from `shoal token`"};
+    if (rollout_.phase() != Phase::kApplying || !rollout_.must_set_rule()) return {};
+    const auto steps_left = static_cast<int>(rollout_.plan().steps.size() - rollout_.step());
+    std::string why = token.why_too_short((set_rule_.empty() ? steps_left : 1) * rollout_.plan().hold);
+    return why.empty() ? Error() : Error{1, std::move(why)};
   }
 
   Duration next_pause() {

@@ -154,6 +154,7 @@ DeployStep Deployment::begin() {
   if (const std::string why = why_no_steps(options_, snapshot_.shares, tasks_); !why.empty()) {
     return has_held(true, kSettleTime) ? refuse(why) : DeployStep();
   }
+  if (const std::string why = why_token_is_short(); !why.empty()) return refuse(why);
   first_rule_ = rule_;
   old_ = OldTasks(tasks_);
   for (const DeployTask& task : tasks_) {
@@ -308,6 +309,12 @@ std::string Deployment::command_failure() const {
   return command_status_ == 0 ? "" : "the command exited with status " + std::to_string(command_status_);
 }
 
+std::string Deployment::why_token_is_short() const {
+  if (count_where(tasks_, is_healthy_old_task) == 0) return {};
+  const int steps = options_.has_steps ? static_cast<int>(options_.steps.size()) : 0;
+  return token_.why_too_short(steps * options_.hold + probation_.longest());
+}
+
 std::string Deployment::why_not_ready() const {
   const std::vector<std::string> names = names_where(tasks_, is_viable_task);
   if (names.empty()) {
@@ -333,6 +340,10 @@ bool Deployment::is_overtaken() const {
 // ---- Switching requests to the new version
 
 DeployStep Deployment::switch_over() {
+  if (const std::string why = why_token_is_short(); !why.empty() && !has_amount(share::kWhole)) {
+    keeps_healthy_ = true;
+    return fail(why);
+  }
   const bool has_old = count_where(tasks_, is_healthy_old_task) > 0;
   way_back_.on_switch(snapshot_, has_old && (is_first_ || !has_amount(share::kWhole)));
   probation_.begin(tasks_);
@@ -373,6 +384,10 @@ DeployStep Deployment::after_rollout() {
 DeployStep Deployment::confirm() {
   if (!has_amount(share::kWhole)) return give_way();
   if (const std::string why = find_casualty(); !why.empty()) return switch_back(why);
+  if (token_.is_running_out() && way_back_.exists()) {
+    keeps_healthy_ = true;
+    return switch_back("the operator's token expires before the probation ends; get a new one from `shoal token`");
+  }
   const std::vector<PendingSidecar> pending =
       pending_sidecars(snapshot_.shares, options_.backend, snapshot_.shares.version);
   std::string missing = why_not_ready();

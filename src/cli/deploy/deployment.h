@@ -34,6 +34,7 @@
 #include "cli/deploy/start_watch.h"
 #include "cli/deploy/streak.h"
 #include "cli/deploy/way_back.h"
+#include "cli/judge/token_time.h"
 #include "cli/outcome.h"
 
 namespace shoal::cli {
@@ -92,6 +93,7 @@ class Deployment {
   void on_command_ended(int status);
   /// While `why` is not empty, the deployment ends as with --keep-old, and tells the user that reason.
   void keep_old(std::string why) { why_keep_old_ = std::move(why); }
+  void set_token_time(TokenTime time) { token_ = time; }
 
   [[nodiscard]] std::vector<DeployNews> take_news() { return std::exchange(news_, {}); }
   /// REQUIRES: the last step was kEnd.
@@ -166,6 +168,8 @@ class Deployment {
   /// Returns why the new version has failed since the switch, or an empty string.
   [[nodiscard]] std::string find_casualty() const;
   [[nodiscard]] std::string command_failure() const;
+  /// Returns why the command's token may expire before a switch could be undone, or an empty string.
+  [[nodiscard]] std::string why_token_is_short() const;
   [[nodiscard]] DeployMark rejection() const { return is_rejecting_ ? DeployMark::kRejected : DeployMark::kNone; }
   /// Returns the reason why the new tasks are not yet ready at every sidecar, or an empty string if they are.
   [[nodiscard]] std::string why_not_ready() const;
@@ -182,6 +186,7 @@ class Deployment {
   Instant now_{};
   DeploySnapshot snapshot_;
   DeployTasks tasks_;
+  TokenTime token_;
   share::Rule rule_;
 
   // These fields describe the cluster at the start of the deployment.

@@ -63,8 +63,7 @@ Probation::Verdict Probation::judge(Instant now, const Facts& facts) {
   const bool is_tested = tested_.has_lasted(now, facts.serves && is_seen && !is_shielded, length);
   const bool is_idle = facts.has_old && facts.misses_requests && !facts.do_clients_stay && !is_shielded;
   // A probation that has had to start again can be prolonged as much as any other.
-  const Duration longest = length + ChangeJudge::kAnswerWait;
-  const bool may_wait = is_tested ? !tested_.has_lasted(now, true, longest) : now - switched_at_ < longest;
+  const bool may_wait = is_tested ? !tested_.has_lasted(now, true, longest()) : now - switched_at_ < longest();
   const bool waits_longer = facts.has_old && (is_idle || judge_.awaits_answer()) && may_wait;
   if (facts.is_applied && !waits_longer) {
     if (is_tested && is_idle) return Verdict::kNoRequests;

@@ -2,6 +2,7 @@
 // holds the judge that watches the new tasks from the start of the deployment to its end.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -58,6 +59,8 @@ class Probation {
   /// Call this for each snapshot after the switch. The first call starts the clock.
   [[nodiscard]] Verdict judge(Instant now, const Facts& facts);
 
+  /// Returns how long the probation can last if it never has to start again.
+  [[nodiscard]] Duration longest() const { return std::max(length_, kServingTime) + ChangeJudge::kAnswerWait; }
   /// Describes the first new task that has gone wrong, or returns "" if there is none.
   [[nodiscard]] std::string casualty() const;
   [[nodiscard]] bool fails_requests() const;

@@ -108,6 +108,7 @@ struct Site {
       DeploySnapshot seen = look();
       if (meanwhile) meanwhile(seen);
       deployment.on_snapshot(seen);
+      deployment.set_token_time({token_lasts - elapsed});
       const DeployStep step = deployment.next(Instant{} + elapsed);
       for (const DeployNews& news : deployment.take_news()) said += news.message + "\n";
       carry_out(step, deployment);
@@ -133,6 +134,7 @@ struct Site {
   int rollout_status = 0;
   int switch_status = 0;
   Duration refuses_rules_until{};
+  Duration token_lasts = 24h;
   bool is_in_maintenance = false;
   const char* rule_after_rollout = "v=2 100%";
   std::function<void(DeploySnapshot&)> meanwhile;
@@ -163,6 +165,30 @@ TEST_CASE_FIXTURE(Site, "a second run after the switch still wants as many tasks
   set_rule("v=2 100%");
   CHECK(deploy() == "failed");
   CHECK(steps == Lines{"start"});
+}
+
+TEST_CASE_FIXTURE(Site, "a token that expires leaves no unjudged version with the requests") {
+  token_lasts = 1min;
+  SUBCASE("it is too short from the start") {
+    options.probation = 1min;
+    CHECK(deploy() == "refused");
+    CHECK(steps.empty());
+  }
+  SUBCASE("the new task starts too slowly") {
+    started[0].is_ready = false;
+    meanwhile = [this](DeploySnapshot&) { tasks.back().is_ready = tasks.size() == 1 || elapsed > 40s; };
+    CHECK(deploy() == "failed");
+    CHECK(std::count(steps.begin(), steps.end(), "v=2 100%") == 0);
+    CHECK(task("new").is_alive);
+  }
+  SUBCASE("it runs out in the probation") {
+    meanwhile = [this](DeploySnapshot&) { token_lasts = has_switched() ? elapsed + 9s : token_lasts; };
+    CHECK(deploy() == "failed");
+    CHECK(has_said("switching back"));
+    CHECK(task("new").is_alive);
+  }
+  CHECK(has_said("the operator's token expires"));
+  CHECK((!has_switched() && task("old").is_alive));
 }
 
 TEST_CASE_FIXTURE(Site, "a first version needs neither standby nor steps") {

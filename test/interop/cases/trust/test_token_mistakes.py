@@ -20,6 +20,22 @@ def deploy_fails(scene, pipeline, name, token, says, **settings):
     pipeline.run(f"deploy web version={name}", 1, reasons, ["--", "/bin/sh", "-c", script])
 
 
+@test(seconds=120)
+def test_a_token_that_would_expire_before_the_verdict_changes_nothing(scene):
+    own_run_directory()
+    proxy = TokenProxy(scene)
+    token = proxy.token(f"--route {APP} --backend web")
+    serving(scene, proxy, "web-1", token, more={"node.tags": {"version": "v1"}})
+    proxy.command("share", "web", "version=v1", "100%")
+    token_task(scene, "web-2", token, {"node.tags": {"version": "v2"}})
+    pipeline = Commands(SHOAL_TOKEN=proxy.token("--operator --expires 3m").text, SHOAL_WORKER_PROBATION="3m")
+    pipeline.run("wait --backend web --tag version=v2 --serving 1 --timeout 40s")
+    for line in ("deploy web version=v2", "rollout web version=v2 --steps 50,100", "renew web-1"):
+        pipeline.run(line, 1, ["the operator's token expires in"])
+        check(proxy.in_rotation("web") == {"web-1"}, f"`shoal {line}` has moved requests")
+    pipeline.run("deploy web version=v2 --probation 3s", says=["deployed version=v2"])
+
+
 @test(seconds=150)
 def test_a_deployment_fails_with_the_reason_why_its_token_is_refused(scene):
     own_run_directory()
