@@ -401,7 +401,10 @@ DeployStep Deployment::confirm() {
       {has_old, missing.empty(), pending.empty(), is_in_maintenance(snapshot_.shares, options_.backend),
        clients_stay_behind(snapshot_.shares, options_.backend), !snapshot_.shares.lost.empty(), misses_requests})) {
     case Probation::Verdict::kRunning: return {};
-    case Probation::Verdict::kPassed: return stop_old();
+    case Probation::Verdict::kPassed:
+      if (const std::vector<std::string> names = probation_.untested(tasks_); has_old && !names.empty())
+        tell("note", "no request has tested " + first_few_text(names) + " in the probation");
+      return stop_old();
     case Probation::Verdict::kInMaintenance:
       return keep_untested("the maintenance has kept all requests from " + tag(), "After the maintenance");
     case Probation::Verdict::kAllFail:

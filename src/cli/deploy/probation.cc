@@ -85,6 +85,14 @@ bool Probation::fails_requests() const {
   return casualty && casualty->kind == Casualty::Kind::kFailsRequests;
 }
 
+std::vector<std::string> Probation::untested(const DeployTasks& tasks) const {
+  std::vector<std::string> names;
+  for (const DeployTask& task : tasks) {
+    if (task.is_new() && !judge_.has_seen_requests(task.name)) names.push_back(task.name);
+  }
+  return names;
+}
+
 void Probation::pardon() {
   if (const std::optional<Casualty> casualty = judge_.casualty()) judge_.forget(casualty->task);
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/time.h"
 #include "cli/deploy/deploy_tasks.h"
@@ -66,6 +67,8 @@ class Probation {
   [[nodiscard]] bool fails_requests() const;
   /// Returns true if the backend was busy up to the switch, and no request has reached a new task since.
   [[nodiscard]] bool misses_requests(const std::string& backend) const { return judge_.misses_requests(backend); }
+  /// Returns the names of the new tasks that have not been seen to serve a request.
+  [[nodiscard]] std::vector<std::string> untested(const DeployTasks& tasks) const;
   /// Returns the name of a sidecar that no longer shows all its HAProxies, or "".
   [[nodiscard]] const std::string& unseen() const { return unseen_; }
   /// Drops the casualty, if there is one.

@@ -191,6 +191,18 @@ TEST_CASE_FIXTURE(Site, "a token that expires leaves no unjudged version with th
   CHECK((!has_switched() && task("old").is_alive));
 }
 
+TEST_CASE_FIXTURE(Site, "a deployment names the new tasks that no request has tested") {
+  started = {{"near", "2"}, {"remote", "2"}};
+  std::uint32_t requests = 0;
+  meanwhile = [&](DeploySnapshot& seen) {
+    for (admin::Server& server : seen.cluster.sidecars[0].servers) {
+      if (server.node == "near" && has_switched()) server.traffic.emplace().requests = requests += 5;
+    }
+  };
+  CHECK(deploy() == "done");
+  CHECK(has_said("no request has tested remote in the probation"));
+}
+
 TEST_CASE_FIXTURE(Site, "a first version needs neither standby nor steps") {
   tasks.clear();
   options.has_steps = true;
