@@ -82,7 +82,7 @@ void StartWatch::note_failures(const DeployTasks& tasks) {
     if (!last.is_new() || !last.failure.empty()) continue;
     const DeployTask* const task = find_task(tasks, last.name);
     if (task == nullptr || !task->runs) {
-      note_failure(last.name, "has ended");
+      note_failure(last.name, "has disappeared from the cluster");
     } else if (task->crashes != last.crashes && !task->crashes.empty()) {
       note_failure(last.name, "has failed: its worker has crashed");
     }

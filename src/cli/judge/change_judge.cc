@@ -254,7 +254,7 @@ void ChangeJudge::judge_life(Instant now, const std::string& name, const TaskRow
   if (!is_old_news && !life.crashes.empty() && life.crashes != last.crashes) {
     return report(Casualty::Kind::kCrashed, name, "has failed: its worker has crashed");
   }
-  if (!life.runs && last.runs) return report(Casualty::Kind::kEnded, name, "has ended");
+  if (!life.runs && last.runs) return report(Casualty::Kind::kEnded, name, "has disappeared from the cluster");
   const auto is_common = [this](const ServerAtSidecar& each) {
     return old_versions_[{each.server->pool, std::nullopt}].is_unhealthy;
   };

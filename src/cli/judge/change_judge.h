@@ -29,7 +29,7 @@ namespace shoal::cli {
 
 struct Casualty {
   enum class Kind : std::uint8_t {
-    kEnded,    // The task has stopped without reporting a failure. It may have been killed, or told to stop.
+    kEnded,    // The task is gone without reporting a failure. It may have been stopped, or its token revoked.
     kCrashed,  // The task's worker has exited.
     kUnhealthy,
     kFailsRequests,

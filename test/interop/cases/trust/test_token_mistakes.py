@@ -5,6 +5,7 @@ import shlex
 import subprocess
 
 from rig import SHOAL, check, free_port, own_network, own_run_directory, test, wait_until
+from rig.cli import commands
 from rig.proxy.client import RoutedLoad
 from rig.trust.cluster import APP, SECRET, SHOP, Commands, TokenProxy, serving, token_task
 
@@ -34,6 +35,20 @@ def test_a_token_that_would_expire_before_the_verdict_changes_nothing(scene):
         pipeline.run(line, 1, ["the operator's token expires in"])
         check(proxy.in_rotation("web") == {"web-1"}, f"`shoal {line}` has moved requests")
     pipeline.run("deploy web version=v2 --probation 3s", says=["deployed version=v2"])
+
+
+@test(seconds=90)
+def test_a_deployment_does_not_say_that_a_revoked_task_has_ended(scene):
+    proxy = TokenProxy(scene)
+    old, new = (proxy.token(f"--route {APP} --backend web") for _ in range(2))
+    serving(scene, proxy, "web-1", old, more={"node.tags": {"version": "v1"}})
+    proxy.command("share", "web", "version=v1", "100%")
+    task = token_task(scene, "web-2", new, {"node.tags": {"version": "v2"}})
+    command = commands.begin(proxy, "deploy", "web", "version=v2", "--probation", "60s")
+    check(any("watching the new tasks" in line for line in command.stdout), "there is no probation")
+    proxy.command("token", "revoke", new.id)
+    commands.end(command, 1, ["the new task web-2 has disappeared from the cluster"])
+    check(task.running(), "the revoked task has exited")
 
 
 @test(seconds=150)
