@@ -130,9 +130,11 @@ bool KeyKeeper::on_join(const serf::JoinEvent& join) {
 }
 
 void KeyKeeper::on_wrong_key(const serf::ForeignEvent& event) {
+  // Only a proxy learns whether the sender then fetches the current key, so a task leaves the report to its proxies.
+  if (!is_proxy() && trust_.guard().has_live_proxy()) return;
   wrong_keys_.hold(loop_.now(), event);
   // The sender may be a proxy that this task has known before its restart, and that none of its seeds leads to.
-  const bool may_be_proxy = !is_proxy() && !trust_.guard().has_live_proxy();
+  const bool may_be_proxy = !is_proxy();
   if (may_be_proxy) follower_.on_wrong_key(loop_.now(), event.from);
   timer_.at(may_be_proxy ? loop_.now() : earlier(timer_.deadline(), wrong_keys_.next_deadline()));
 }

@@ -29,7 +29,7 @@ class KeyKeeper {
   void on_keys_changed(bool is_commanded = false);
   /// Returns true if the join has failed and needs no report yet, because a fetch of the keys will probably mend it.
   [[nodiscard]] bool on_join(const serf::JoinEvent& join);
-  /// Reports a message that no key has decrypted, unless a fetch of the keys follows.
+  /// Reports a message that no key has decrypted, unless a fetch of the keys follows or a proxy can judge that.
   void on_wrong_key(const serf::ForeignEvent& event);
   /// A proxy has made a token with these seeds.
   void on_token_made(trust::TokenId id, const std::vector<std::string>& seeds);

@@ -6,7 +6,7 @@ import os
 import pathlib
 import shutil
 
-from rig import KEY_TEXT, check, hold_true, own_run_directory, released, test, wait_until
+from rig import KEY_TEXT, check, free_port, hold_true, own_run_directory, released, test, wait_until
 from rig.cli import doctor
 from rig.proxy.client import RoutedLoad
 from rig.proxy.restarts import replace
@@ -269,3 +269,16 @@ def test_tokens_and_tasks_of_the_first_release_with_tokens_go_through_a_change_o
     change_key(proxy, OTHER_KEY)
     check(keys_at(proxy) == [OTHER_KEY], "the members' keys")
     load.finish()
+
+
+@test(seconds=60)
+def test_a_task_does_not_report_a_command_that_tries_the_former_key_first(scene):
+    own_run_directory()
+    proxy = TokenProxy(scene)
+    token, operator = proxy.token(f"--route {APP}"), proxy.token("--operator")
+    address = f"127.0.0.1:{free_port()}"
+    web = serving(scene, proxy, "web-1", token, more={"gossip": {"bind": address}})
+    change_key(proxy)
+    pipeline = Commands(SHOAL_TOKEN=operator.text, XDG_CACHE_HOME=scene.path("pipeline"))
+    pipeline.run(f"servers --join {address} --join {proxy.gossip}", says=["web-1"])
+    hold_true(lambda: not any("bad_key" in finding["seen"] for finding in doctor.of(web)), 5, "a quiet doctor")
