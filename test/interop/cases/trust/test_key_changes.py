@@ -71,7 +71,8 @@ def test_a_token_outlives_the_proxy_that_has_made_it(scene):
     Commands(SHOAL_TOKEN=later.text, XDG_CACHE_HOME=scene.path("pipeline")).run(f"servers --join {first.gossip}")
     warned = " ".join(finding["about"] for finding in token_findings(first))
     pipeline = Commands(SHOAL_TOKEN=operator.text, XDG_CACHE_HOME=scene.path("pipeline"))
-    pipeline.run(f"servers --join {first.gossip}", says=["web-1"])
+    # A short command may end before it has met the second proxy, so this one waits in vain for a while.
+    pipeline.run(f"wait --join {first.gossip} --backend {APP} --serving 2 --timeout 3s", code=1)
 
     first.kill()
     web.kill()
