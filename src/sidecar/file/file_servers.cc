@@ -65,6 +65,23 @@ std::optional<FileServer> line_of(Instant now, const Core& core, const Server& s
   return line;
 }
 
+/// Returns true if the line's backend has slots in every HAProxy, and no slot serves the line's address. A slot is
+/// freed as soon as it is idle, so its server may be forgotten before the file is written again.
+bool has_no_slot(const Core& core, const FileServer& line) {
+  if (!core.options().may_change_haproxy() || !core.has_read_a_table()) return false;
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    const HaproxyInstance& instance = core.instance(proxy);
+    if (!instance.has_read()) continue;
+    const ServerTable& table = instance.table();
+    const auto serves_address = [&](std::uint32_t row) {
+      return table[row].last_known().is_enabled() && same_place(table[row].last_known().address, line.address);
+    };
+    if (!instance.has_slots(line.pool.view())) return false;
+    if (table.any_of_backend(table.backend_number(line.pool.view()), serves_address)) return false;
+  }
+  return true;
+}
+
 /// Returns true if a line should stay although no HAProxy has its server, because a newly started sidecar may not have
 /// discovered its task yet.
 bool may_stay(Instant now, const Core& core, const FileServer& line) {
@@ -73,7 +90,8 @@ bool may_stay(Instant now, const Core& core, const FileServer& line) {
   // A task that an operator has taken out with `shoal maint` is missing from our server table until HAProxy lists its
   // server. Its line may therefore have to stay too, although the task is known.
   if (task != Registry::kNone) return registry[task].wish == announce::Wish::kMaint && awaits_task(now, core, &line);
-  return !core.knows_all(now) && registry.endpoints().occupant(line.address) == Endpoints::kNone;
+  if (core.knows_all(now) || registry.endpoints().occupant(line.address) != Endpoints::kNone) return false;
+  return line.is_disabled || !has_no_slot(core, line);
 }
 
 /// Returns true if this HAProxy's servers should be used for the file. All reachable HAProxies are used. If none is

@@ -97,6 +97,9 @@ class HaproxyInstance final {
   [[nodiscard]] bool holds_requests(std::string_view backend) const {
     return variables_.exist() && backends_.options().config(backend).hold > Duration{};
   }
+  [[nodiscard]] bool has_slots(std::string_view backend) const {
+    return slots_.slots().pool(table_.backend_number(backend)).slots > 0;
+  }
   [[nodiscard]] bool has_read() const { return status_.has_read(); }
   /// Returns when the whole server table was last read, or kNever.
   [[nodiscard]] Instant compared_at() const { return read_at_; }

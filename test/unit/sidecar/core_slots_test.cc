@@ -1,6 +1,7 @@
 // Tests the mode in which the sidecar assigns tasks to slots, the placeholder servers that a `server-template` line
 // creates, instead of adding servers.
 #include "harness.h"
+#include "written_file.h"
 
 namespace core_slots_test {
 
@@ -52,6 +53,23 @@ TEST_CASE("Requests of a slot that nobody claims keep drained away through two r
   h.run(1s);
   CHECK(h.standing("a").in_flight == 1);
   CHECK(!h.standing("a").drained);
+}
+
+TEST_CASE("A new sidecar keeps the line of an unknown task in a slot, but not that of a slot that it has freed") {
+  Harness h(with_slots());
+  WrittenFile file(h);
+  put_free_slot(h, 8);
+  put_free_slot(h, 9);
+  h.serve("a", 1);
+  REQUIRE(file.write() == "shoal-a-1");
+  h.start_sidecar();
+  h.run(1s);
+  CHECK(file.write() == "shoal-a-1");
+  h.serve("a", 1);
+  h.announce("a", Harness::word(2, 1, 8081));
+  h.run(1s);
+  REQUIRE(h.haproxy().serving("shoal") == 1);
+  CHECK(file.write() == "shoal-a-2");
 }
 
 TEST_CASE("A task that moves to another one's place takes over its slot, which serves until then") {

@@ -4,6 +4,7 @@ import pathlib
 
 from rig import check, test, wait_until
 from rig.cli.commands import run
+from rig.probation import Site
 from rig.proxy.client import RoutedLoad
 from rig.proxy.proxy import Proxy, serving_task
 
@@ -61,3 +62,19 @@ def test_a_share_holds_in_slots_after_a_restart_of_the_proxy(scene):
         run(proxy, f"share {APP} version={version} 100%", says=[f"serving now: version={version}\n"])
         workers = {proxy.client.who(APP) for _ in range(12)}
         check(workers == {f"web-{version}"}, f"{workers} serve after the switch to {version}")
+
+
+@test(seconds=90)
+def test_the_former_port_of_a_renewed_task_in_a_slot_leaves_the_written_file(scene):
+    proxy = Proxy(scene, more={f'haproxy.backend."{APP}"': {"lines": SLOTS, "method": "slots"}})
+    site = Site(scene, "a", more={"worker": {"probation": "1s"}, "task": {"backend": APP, "route": [APP]}},
+                proxy=proxy)
+
+    def written():
+        lines = pathlib.Path(proxy.dir, "haproxy.cfg").read_text().splitlines()
+        return {line.split()[1] for line in lines if line.strip().startswith("server shoal-a-")}
+
+    former = wait_until(written, 10, "the task's line")
+    site.install("v2")
+    run(proxy, "renew a", says=["a: renewed"])
+    wait_until(lambda: written() and not written() & former, 10, "a file with the new port alone")
