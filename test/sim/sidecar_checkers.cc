@@ -392,6 +392,7 @@ void FloorChecker::on_line(World& world, std::size_t host, haproxy::Stream strea
   const bool is_enabled = line.is("enable", "server") || (line.is("set", "server") && line[4] == "ready");
   const bool gets_weight = line[3] == "weight" && !line.takes_out();
   if (line.is("add", "server") || is_enabled || gets_weight) going_.erase({host, std::string(line.server())});
+  if (gets_weight) weighted_at_[{host, std::string(line.pool()) + "/" + std::string(line.server())}] = world.now();
   if (moment_.ends_with(host, stream, text) || !line.takes_out()) return;
   HaproxyProcess* live = world.host(host).live();
   if (live == nullptr || !live->permission_denied) going_[{host, std::string(line.server())}] = world.now();
@@ -425,7 +426,10 @@ void FloorChecker::on_line(World& world, std::size_t host, haproxy::Stream strea
     const bool by_hand = other.touched_by_operator != kNever &&
                          world.now() - other.touched_by_operator < options.core.reconcile_interval + 1s;
     if (by_hand && other.weight > 0) return true;
-    if (other.admin != 0 || other.weight == 0) return false;
+    // HAProxy has not run the earlier lines of this batch yet, but will run them first.
+    const auto weighted = weighted_at_.find({host, pool.name + "/" + other.name});
+    const bool has_weight = other.weight > 0 || (weighted != weighted_at_.end() && weighted->second == world.now());
+    if (other.admin != 0 || !has_weight) return false;
     const auto gone = going_.find({host, other.name});
     if (gone != going_.end() && world.now() - gone->second < 3s) return false;
     const Start& stays = world.starts()[its];

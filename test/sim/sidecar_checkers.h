@@ -112,6 +112,7 @@ class FloorChecker final : public WorldObserver {
  private:
   MomentOfWeight moment_;
   std::map<std::pair<std::size_t, std::string>, Instant> going_;  // Taken out by a line that may be on its way yet.
+  std::map<std::pair<std::size_t, std::string>, Instant> weighted_at_;  // The keys are a HAProxy and BACKEND/SERVER.
 };
 
 class DeletionChecker final : public WorldObserver {

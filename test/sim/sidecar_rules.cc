@@ -116,6 +116,9 @@ void WorldRules::on_sidecar_ends() {
   for (auto& [backend, entry] : entries_) {
     const sidecar::BackendRule* const known = world_.core().shares().find(backend);
     if (known != nullptr && entry.version == entry.version_in_force) entry.memory = known->memory();
+    if (!entry.memory) continue;
+    // The next sidecar trusts the saved history, even if it discovers more tasks (docs/reference/shares.md).
+    for (VersionRole& role : entry.in_force.roles) role.is_newly_at_zero = false;
   }
 }
 

@@ -185,6 +185,14 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     40027,
     // The checker did not expect a standby server to leave when connections to a lost server began to time out.
     40969,
+    // A version began to stand in, and the sidecar closed its idle servers at the second HAProxy in the same step. The
+    // checker learned of the stand-in only after it had judged those commands.
+    3201, 7864, 10430, 10684, 20607, 21738,
+    // A version was set to 0% before a new sidecar had discovered its task, and that sidecar was killed. The checker
+    // expected the next sidecar to treat the version as rolled back, although the saved history said otherwise.
+    19554,
+    // The checker overlooked that an active slot got its weight in the same batch, before the backup lost its own.
+    21768,
 };
 // clang-format on
 

@@ -185,6 +185,10 @@ void World::drive(const Input& input) {
 
 void World::drain() {
   for (const sidecar::Connect& wanted : outbox_->connects) connect(wanted);
+  // A version may begin to stand in at one HAProxy, and the commands for the next HAProxy already depend on that.
+  for (const sidecar::Event& event : outbox_->events) {
+    if (event.kind == sidecar::EventKind::kCensusTaken) rules_.note_stand_ins(std::string(event.pool.view()));
+  }
   for (std::size_t i = 0; i < hosts_.size(); ++i) {
     if (!outbox_->session(i).events.empty()) fail("the session's events are left to the shell");
     haproxy::SessionOutbox& out = outbox_->session(i);
@@ -283,7 +287,6 @@ void World::take_events() {
     note(4 + static_cast<std::uint64_t>(event.kind), event.server.view());
     for (WorldObserver* observer : observers_) observer->on_core_event(*this, event);
     if (event.kind == sidecar::EventKind::kShareLapsed) rules_.on_share_lapsed(std::string(event.pool.view()));
-    if (event.kind == sidecar::EventKind::kCensusTaken) rules_.note_stand_ins(std::string(event.pool.view()));
     if (event.kind != sidecar::EventKind::kStandingChanged) continue;
     const auto node = std::find_if(nodes_.begin(), nodes_.end(), [&](const Node& n) { return n.name == event.node; });
     if (node != nodes_.end()) look_at_standing(static_cast<std::size_t>(node - nodes_.begin()));
