@@ -17,6 +17,7 @@ etcd_sources = files(
   'registration.cc',
   'renewal_flags.cc',
   'responder.cc',
+  'restored_keys.cc',
   'roll_call.cc',
   'route_mirror.cc',
   'rule_mirror.cc',

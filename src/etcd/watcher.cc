@@ -347,7 +347,8 @@ bool Watcher::take_change(Change& change) {
             .removed = key->removed,
             .too_long = key->too_long,
             .lease = key->lease,
-            .is_missing = key->removed && key->is_missing};
+            .is_missing = key->removed && key->is_missing,
+            .modified = key->revisions.modified};
   return true;
 }
 
@@ -356,6 +357,7 @@ bool Watcher::has_stale_copy() const { return impl_->has_stale_copy; }
 bool Watcher::has_read() const { return impl_->has_read; }
 bool Watcher::is_current() const { return impl_->is_current; }
 bool Watcher::is_denied() const { return impl_->is_denied; }
+std::int64_t Watcher::revision() const { return impl_->next_revision - 1; }
 std::size_t Watcher::keys() const { return impl_->table.size(); }
 std::size_t Watcher::left_out() const { return impl_->table.left_out(); }
 std::string_view Watcher::trouble() const { return impl_->trouble; }

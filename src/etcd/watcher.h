@@ -45,10 +45,11 @@ class Watcher final : private CallHandler {
     // The key excludes the prefix. `key` and `value` are valid until the next call of any Watcher method.
     std::string_view key;
     std::string_view value;
-    bool removed = false;     // If this is true, `value` is empty.
-    bool too_long = false;    // If this is true, `value` is empty.
-    std::int64_t lease = 0;   // This is 0 if the key has no lease. A removed key reports its last lease.
-    bool is_missing = false;  // True if a removed key vanished without a delete event, so etcd may have lost it.
+    bool removed = false;       // If this is true, `value` is empty.
+    bool too_long = false;      // If this is true, `value` is empty.
+    std::int64_t lease = 0;     // This is 0 if the key has no lease. A removed key reports its last lease.
+    bool is_missing = false;    // True if a removed key vanished without a delete event, so etcd may have lost it.
+    std::int64_t modified = 0;  // The key was last written at this revision.
   };
   /// Pops the next changed key with its latest value, or returns false if there is none. Several changes of one key are
   /// merged, and a reread reports only the keys that differ. Nothing is reported until `has_read` or `has_stale_copy`
@@ -67,6 +68,8 @@ class Watcher final : private CallHandler {
   [[nodiscard]] bool is_current() const;
   /// Returns true if a read failed with "permission denied" and no read has succeeded since.
   [[nodiscard]] bool is_denied() const;
+  /// Returns the revision of etcd that the local copy reflects. A restore can lower it. REQUIRES: `has_read()`.
+  [[nodiscard]] std::int64_t revision() const;
   [[nodiscard]] std::size_t keys() const;
   /// Returns the number of keys in etcd that did not fit within the limits.
   [[nodiscard]] std::size_t left_out() const;

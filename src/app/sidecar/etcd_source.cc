@@ -94,12 +94,13 @@ EtcdSource::EtcdSource(reactor::Loop& loop, const config::Config& config, Log& l
       on_lease_(std::move(on_lease)),
       link_(loop, config, log, rng.fork()),
       rng_(rng.fork()),
+      known_keys_(loop, config.haproxy.state_file),
       facts_(facts_options(config)),
       timer_(loop, [this] { wake(); }) {}
 
 Result<void> EtcdSource::open() {
   return link_.open(EtcdRules::kCallsMax + etcd::RouteMirror::kCallsMax + etcd::SidecarNotices::kCallsMax +
-                    etcd::SidecarRenewals::kCallsMax);
+                    etcd::SidecarRenewals::kCallsMax + etcd::RestoredKeys::kCallsMax);
 }
 
 void EtcdSource::start(const sidecar::Core& core, GossipControl& control, const announce::HaproxyMark& mark,
@@ -111,6 +112,7 @@ void EtcdSource::start(const sidecar::Core& core, GossipControl& control, const 
     if (fact.used && fact.by_key) facts_.remember(fact.node, fact.endpoint(), fact.announcement->role.speaks_tls);
   }
   watcher_ = std::make_unique<etcd::Watcher>(watcher_options(config_), link_.calls(), rng_.fork(), loop_.now());
+  restored_ = std::make_unique<etcd::RestoredKeys>(*watcher_, link_.calls(), rng_.fork(), known_keys_.read());
   link_.start();
   rules_ = std::make_unique<EtcdRules>(loop_, config_, log_, link_, control, mark, rng_.fork());
   if (routing != nullptr) routes_ = std::make_unique<EtcdRoutes>(loop_, config_, link_, routing->router(), rng_.fork());
@@ -126,12 +128,14 @@ void EtcdSource::leave(std::function<void()> done) { rules_ == nullptr ? done() 
 
 void EtcdSource::close() {
   timer_.stop();
+  if (restored_ != nullptr) known_keys_.close(*restored_);
   link_.close();
   core_ = nullptr;
 }
 
 void EtcdSource::wake() {
   watcher_->on_deadline(loop_.now());
+  restored_->on_deadline(loop_.now());
   outage_->on_deadline(loop_.now());
   leases_->on_deadline(loop_.now());
   departures_->on_deadline(loop_.now());
@@ -153,10 +157,7 @@ void EtcdSource::settle(Instant tell_from) {
   if (!rules_->is_settled()) tell_from = std::max(tell_from, rules_awaited_until_);
   const bool may_tell = has_told_ || loop_.now() >= tell_from;
   if (has_keys && may_tell) {
-    for (etcd::Watcher::Change change; watcher_->take_change(change);) {
-      take(change);
-      drain();
-    }
+    take_changes();
     if (watcher_->has_read() && !std::exchange(has_told_, true)) {
       facts_.doubt(etcd::Outage::on_first_read(loop_.now()));
       facts_.settle(loop_.now());
@@ -179,7 +180,20 @@ void EtcdSource::settle(Instant tell_from) {
   }
   const Instant own = earlier(facts_.next_deadline(), earlier(tell_again_at_, may_tell ? kNever : tell_from));
   timer_.at(std::min({watcher_->next_deadline(), outage_->next_deadline(), leases_->next_deadline(),
-                      departures_->next_deadline(), renewals_->next_deadline(), own}));
+                      departures_->next_deadline(), renewals_->next_deadline(), restored_->next_deadline(), own}));
+}
+
+void EtcdSource::take_changes() {
+  const std::size_t held = restored_->held();
+  for (etcd::Watcher::Change change; restored_->take_change(loop_.now(), change);) {
+    take(change);
+    drain();
+  }
+  if (restored_->held() > held) {
+    log_.warn("etcd seems to have been restored; old keys wait for a renewal of their leases",
+              {{"keys", restored_->held()}});
+  }
+  known_keys_.follow(*restored_);
 }
 
 void EtcdSource::follow_departures() {

@@ -17,6 +17,7 @@
 #include "app/proxy/routing.h"
 #include "app/sidecar/etcd_routes.h"
 #include "app/sidecar/etcd_rules.h"
+#include "app/sidecar/known_keys_file.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "base/rng.h"
@@ -26,6 +27,7 @@
 #include "etcd/notices.h"
 #include "etcd/outage.h"
 #include "etcd/renewal_flags.h"
+#include "etcd/restored_keys.h"
 #include "etcd/watcher.h"
 #include "reactor/loop.h"
 #include "sidecar/core.h"
@@ -82,6 +84,7 @@ class EtcdSource {
   }
 
  private:
+  void take_changes();
   void take(const etcd::Watcher::Change& change);
   void tell_value(std::string_view key, const sidecar::KeyValue& value, const sidecar::KeyTags& tags);
   void follow_departures();
@@ -102,6 +105,7 @@ class EtcdSource {
   EtcdLink link_;
   Rng rng_;
   std::unique_ptr<etcd::Watcher> watcher_;  // start() creates the objects from `watcher_` to `renewals_`.
+  std::unique_ptr<etcd::RestoredKeys> restored_;
   std::unique_ptr<etcd::Outage> outage_;
   std::unique_ptr<etcd::LeaseProbe> leases_;
   std::unique_ptr<etcd::Departures> departures_;
@@ -109,6 +113,7 @@ class EtcdSource {
   std::unique_ptr<EtcdRoutes> routes_;  // This stays null unless the sidecar manages routes.
   std::unique_ptr<etcd::SidecarNotices> notices_;
   std::unique_ptr<etcd::SidecarRenewals> renewals_;
+  KnownKeysFile known_keys_;
   Routing* routing_ = nullptr;
   // The wait for the traffic-splitting rules ends at this time, which is set when the keys are first read.
   Instant rules_awaited_until_ = kNever;

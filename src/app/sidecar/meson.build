@@ -1,6 +1,6 @@
 # Builds the library that implements `shoal sidecar`.
 app_sidecar_sources = files('cloudwatch_publisher.cc', 'config_monitor.cc',
-  'etcd_routes.cc', 'etcd_rules.cc', 'etcd_source.cc', 'failure_notifier.cc', 'hang_probes.cc',
+  'etcd_routes.cc', 'etcd_rules.cc', 'etcd_source.cc', 'failure_notifier.cc', 'hang_probes.cc', 'known_keys_file.cc',
   'haproxy_fate.cc', 'own_tags.cc', 'reload_reporter.cc', 'saved_shares.cc', 'sidecar_app.cc',
   'sidecar_options.cc', 'sidecar_view.cc',
   'sidecar_shares.cc', 'silence_monitor.cc', 'task_tags.cc', 'token_follower.cc')
