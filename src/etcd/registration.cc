@@ -82,6 +82,7 @@ struct Registration::Impl {
 
   // The following fields describe the state in etcd, as far as we know it.
   std::uint64_t stored = 0;       // This is the `version` that etcd has, or 0 if we know of none.
+  std::string stored_value;       // This is the value of version `stored`.
   std::int64_t lease_family;      // All our lease IDs share these random upper 47 bits, so that we can recognize them.
   std::uint16_t lease_count = 0;  // This counter supplies the lower 16 bits of a lease ID.
   std::int64_t lease = 0;         // 0 means that we have no lease, and therefore no key.
@@ -98,6 +99,7 @@ struct Registration::Impl {
   Ask ask = Ask::kNothing;
   CallId call = 0;
   std::uint64_t asked_version = 0;
+  std::string asked_value;
   bool has_answer = false;
   Instant asked_at{};
   Instant retry_at{};  // `step` starts no request before this time.
@@ -132,6 +134,7 @@ void Registration::Impl::step(Instant now) {
                    encode(LeaseGrantRequest{.ttl = whole_seconds(options.ttl), .id = lease_family | lease_count}));
     case Ask::kLook: return start(now, Ask::kLook, Method::kRange, look_request);
     case Ask::kPut:
+      asked_value = *wanted;
       return start(now, Ask::kPut, Method::kPut, encode(PutRequest{.key = key, .value = *wanted, .lease = lease}));
     case Ask::kRevoke: return start(now, Ask::kRevoke, Method::kLeaseRevoke, encode(LeaseRevokeRequest{.id = lease}));
   }
@@ -206,6 +209,7 @@ void Registration::Impl::on_ask_end(Instant now, const CallEnd& end) {
     is_denied = false;
     if (what == Ask::kPut) {
       stored = asked_version;
+      stored_value.swap(asked_value);
       was_there = true;
       if (!finding.empty()) remark = std::exchange(finding, {});
     }
@@ -219,8 +223,15 @@ void Registration::Impl::on_refused(Instant now, Ask what, const CallEnd& end) {
   if (end.code == Code::kNotFound && (what == Ask::kPut || what == Ask::kRevoke)) return lose_lease();
   // The etcd user may have write-only access, so skip the check.
   if (end.code == Code::kPermissionDenied && what == Ask::kLook) return void(must_look = false);
+  // A full etcd refuses every write, even of the value that it has. We want that value again if a change was undone.
+  if (end.code == Code::kResourceExhausted && what == Ask::kPut && stored != 0 && wanted == stored_value) {
+    stored = version;
+    must_look = true;
+    return trouble.clear();
+  }
   is_denied = wanted && end.code == Code::kPermissionDenied;
-  trouble = explain(wanted ? "registered" : "removed", end);
+  const bool is_update = what == Ask::kPut && stored != 0 && !is_lapsed;
+  trouble = explain(!wanted ? "removed" : is_update ? "updated" : "registered", end);
   const Duration wait = retry.after(end.code, rng);
   retry_at = after(now, wanted ? wait : std::min(wait, kRemoveAgain));
 }
@@ -374,6 +385,7 @@ bool Registration::is_there() const {
   return impl_->wanted && impl_->lease != 0 && !impl_->is_lapsed && impl_->stored == impl_->version;
 }
 bool Registration::is_out_of_reach() const { return impl_->wanted && impl_->lease != 0 && impl_->is_lapsed; }
+bool Registration::has_any_value() const { return impl_->stored != 0 && !impl_->is_lapsed; }
 bool Registration::is_gone() const { return !impl_->wanted && impl_->lease == 0; }
 bool Registration::is_denied() const { return impl_->is_denied; }
 std::int64_t Registration::lease_id() const { return impl_->lease; }

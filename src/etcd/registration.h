@@ -44,6 +44,8 @@ class Registration final : private CallHandler {
   [[nodiscard]] bool is_gone() const;
   /// Returns true if the last attempt to register the key failed with "permission denied". `remove` resets this.
   [[nodiscard]] bool is_denied() const;
+  /// Returns true if etcd has the key, either with the wanted value or with an earlier one.
+  [[nodiscard]] bool has_any_value() const;
   /// Returns 0 if the key has no lease.
   [[nodiscard]] std::int64_t lease_id() const;
   /// Returns the key in use. It is `Options::key`, with a random suffix if another process has taken that key.

@@ -162,6 +162,11 @@ admin::Registered EtcdKeys::registered() const {
   return Registered::kYes;
 }
 
+bool EtcdKeys::has_all_keys() const {
+  return std::all_of(keys_.begin(), keys_.end(),
+                     [](const auto& one) { return one->key().registration().has_any_value(); });
+}
+
 std::string_view EtcdKeys::trouble() const {
   for (const auto& key : keys_) {
     if (const std::string_view trouble = key->trouble(); !trouble.empty()) return trouble;

@@ -74,6 +74,8 @@ class EtcdKeys {
   /// not respond), kUnwanted (withdrawn on purpose) and kYes. trouble() returns the first error of any key.
   [[nodiscard]] admin::Registered registered() const;
   [[nodiscard]] std::string_view trouble() const;
+  /// Returns true if etcd has each key, even if it has not stored the latest value.
+  [[nodiscard]] bool has_all_keys() const;
 
   /// Returns the status of each key in the order of backends_of(), or an empty vector if etcd is not used.
   [[nodiscard]] std::vector<admin::EtcdKey> status() const;

@@ -250,6 +250,7 @@ void RenewHandler::on_before_failed(std::uint32_t run, const BeforeCommand::Resu
 }
 
 void RenewHandler::reject(Ended& ended) {
+  was_kept_out_ = false;
   admin::RenewReport& report = ended.report;
   const std::string keys = task_.settings.on_rejected(report.reason);
   if (!keys.empty())
@@ -292,6 +293,7 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
     if (still_runs) task_.replace_worker(progress.generation);
   }
   reject(ended_.back());
+  was_kept_out_ = progress.fault == task::RenewalFault::kNotInRotation;
   // Without an old worker to go back to, the supervisor has logged nothing.
   if (fails_requests && !progress.old_serves) {
     log_.error("the new worker has failed its probation, and no old worker is left",

@@ -66,6 +66,8 @@ class RenewHandler {
   /// These two record the result of a run of worker.before. See BeforeGate::Handler.
   void on_before_passed(std::uint32_t run, std::uint32_t generation);
   void on_before_failed(std::uint32_t run, const BeforeCommand::Result& result, bool old_serves);
+  /// Returns true if the last renewal that failed had a ready worker, which did not get into rotation.
+  [[nodiscard]] bool was_kept_out() const { return was_kept_out_; }
 
  private:
   struct Request {
@@ -102,6 +104,7 @@ class RenewHandler {
   Task task_;
   std::vector<Request> requests_;  // `requests_` and `ended_` are ordered oldest first.
   std::vector<Ended> ended_;
+  bool was_kept_out_ = false;
   std::uint64_t variables_of_ = 0;  // This is the id of the request that `variables_` belongs to.
   std::string variables_;           // See admin::RenewRequest::variables.
 };

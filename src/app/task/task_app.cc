@@ -603,7 +603,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             drain_.drains_cut(),
             drain_.requests_cut(),
             gossip_.name(),
-            before_.command().is_running()};
+            before_.command().is_running(),
+            etcd_.has_all_keys(),
+            renew_handler_.was_kept_out()};
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {

@@ -44,7 +44,9 @@ admin::Finding finding_of(const ListedServer& server, admin::Severity severity) 
     out.fix = "check the worker's log; if all tasks fail at once, look at what they share, such as a database";
   } else if (server.state == admin::ServerState::kHeld) {
     out.matters = "its requests go to a task that may be gone";
-    out.fix = "check that UDP is open between this sidecar and the task";
+    out.fix = server.task != nullptr && server.task->by_key
+                  ? "check that the task is running, and that it can write to etcd; its log says why it cannot"
+                  : "check that UDP is open between this sidecar and the task";
   } else if (server.proxies_in_rotation > 0) {
     out.matters = "it is in rotation in " + std::to_string(server.proxies_in_rotation) + " of " +
                   std::to_string(server.proxies) + " HAProxies";

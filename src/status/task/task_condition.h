@@ -23,8 +23,11 @@ struct TaskCondition {
   bool has_wish = false;            // True if an operator has run `shoal drain` or `shoal maint`.
   std::uint64_t drains_cut = 0;
   std::uint64_t requests_cut = 0;
-  std::string_view name{};   // The cluster knows the task by this name.
-  bool runs_before = false;  // True while the command worker.before runs.
+  std::string_view name{};        // The cluster knows the task by this name.
+  bool runs_before = false;       // True while the command worker.before runs.
+  bool has_earlier_keys = false;  // True if etcd still has all keys of the task, though perhaps with earlier values.
+  // True if the last failed renewal had a ready worker, which only did not get into rotation.
+  bool was_renewal_kept_out = false;
 };
 
 [[nodiscard]] admin::TaskState task_state_of(task::Supervisor::State state);

@@ -171,6 +171,10 @@ void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const
                    std::string(admin::kRestartRunsRejected) +
                        "; any task that was renewed with it while getting no requests runs it untested",
                    "put a working program and its settings in place, and renew or reload all tasks that got this one"});
+    if (report.own.was_renewal_kept_out) {
+      out.back().matters = "a restart would run the new program, which has not passed a renewal";
+      out.back().fix = "remove what kept the new worker out of rotation, and renew again";
+    }
     if (task.moved_link && task.link_fix) {
       out.back().matters = *task.moved_link;
       out.back().fix = "put the link back: " + *task.link_fix;

@@ -37,8 +37,11 @@ admin::Blockers TaskReport::blockers() const {
   const bool is_refused = own.registered == admin::Registered::kNo && !own.etcd_trouble.empty();
   admin::Blockers out;
   if (!is_refused && own.registered != admin::Registered::kOutOfReach) return out;
-  add_blocker(out, admin::kCauseEtcd, own.name, admin::why_not_registered(own.registered, own.etcd_trouble),
-              "it gets no requests, or fewer than it could", admin::etcd_fix(own.etcd_trouble), true);
+  const bool has_key = is_refused && own.has_earlier_keys;
+  add_blocker(out, admin::kCauseEtcd, own.name,
+              has_key ? std::string(own.etcd_trouble) : admin::why_not_registered(own.registered, own.etcd_trouble),
+              has_key ? "the sidecars go by the key's earlier value" : "it gets no requests, or fewer than it could",
+              admin::etcd_fix(own.etcd_trouble), true);
   return out;
 }
 

@@ -1,9 +1,14 @@
 """Tests that sidecars and tasks report why they cannot use etcd, and recover by themselves once the cause is fixed."""
+import contextlib
 import re
 import shutil
 
 from rig import Failure, check, etcd, merged, test, wait_until
+from rig.cli import doctor
 from rig.cli.blockers import ask, check_lives, wait_over, wait_shown, warnings_of, with_http
+from rig.etcd_members import EtcdSidecar
+from rig.probation import Site
+from rig.proxy.proxy import Proxy
 
 READ, REGISTERED = "etcd read; its keys are followed", "registered in etcd"
 
@@ -76,3 +81,30 @@ def test_a_full_etcd_and_one_that_is_away_are_shown_and_end_nobody(scene):
     cluster.start()
     wait_over(sidecar, "etcd is followed again")
     wait_over(task, REGISTERED)
+
+
+@test(seconds=120)
+def test_doctor_blames_a_full_etcd_for_what_a_serving_task_cannot_change(scene):
+    cluster = etcd.Cluster(scene, options=["--quota-backend-bytes", 400_000])
+    site = Site(scene, "", cluster.settings(value="json"), proxy=Proxy(scene, more=cluster.settings()))
+    task = site.proxy.wait_serving(site.task("a", {"task": {"route": ["web.test"]}}).start())
+    with contextlib.suppress(Failure):
+        for _ in range(40):
+            cluster.put("/filler", "x" * 100_000)
+    check(ask(task, "renew")[0] == 1, "the renewal has not failed")
+    finding, _ = doctor.wait_for(task, "the last renewal failed")
+    check("working program" not in finding["fix"], f"the program is blamed: {finding}")
+    wait_until(lambda: len(doctor.of(task)) == 1, 30, "the task to know that etcd has its key", every=0.5)
+    check(site.proxy.client.who("web.test") == "a v1", "the task does not serve")
+    ask(task, "weight", "a", "50")
+    finding, _ = doctor.wait_for(task, "cannot be updated.*space exceeded")
+    check("not registered" not in finding["seen"] and "no requests" not in finding["matters"], f"untrue: {finding}")
+
+
+@test(seconds=60)
+def test_doctor_does_not_blame_udp_for_a_key_that_is_gone(scene):
+    stage = EtcdSidecar(scene)
+    stage.fill(1)
+    stage.delete("web-1")
+    finding, _ = doctor.wait_for(stage.proxy, "its key is gone from etcd")
+    check("etcd" in finding["fix"], f"the fix is not about etcd: {finding}")
