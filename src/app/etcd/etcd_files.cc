@@ -9,9 +9,11 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/saved_text.h"
+#include "base/utc.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/system.h"
+#include "tls/x509_fields.h"
 
 namespace shoal::app {
 namespace {
@@ -101,6 +103,24 @@ Result<void> check_etcd_files(const config::Etcd& etcd) {
   }
   const auto files = read_etcd_certificates(etcd);
   return files.ok() ? tls::check(files.value(), &reactor::fill_with_entropy) : Result<void>(files.error());
+}
+
+void find_etcd_certificate_expiry(const config::Etcd& etcd, std::vector<admin::Finding>& out) {
+  constexpr std::int64_t kNoticeMaxMs = std::int64_t{7} * 86'400'000;
+  const auto file = read_pem("etcd.cert_file", etcd.cert_file);
+  if (!file.ok()) return;
+  const std::string der = tls::der_list_from_pem(file.value().content);
+  const std::vector<tls::X509Fields> chain = tls::parse_x509_list(as_bytes(der));
+  if (chain.empty()) return;
+  const tls::X509Fields& own = chain.front();
+  const std::int64_t left_ms = own.not_after_ms - reactor::wall_clock_ms();
+  // A short-lived certificate is reported only in the last tenth of its life, when its routine renewal is overdue.
+  if (left_ms > std::min(kNoticeMaxMs, (own.not_after_ms - own.not_before_ms) / 10)) return;
+  const std::string date(utc_text(own.not_after_ms / 1000, '-', ' ').view());
+  out.push_back({file.value().name,
+                 (left_ms > 0 ? "the certificate expires on " : "the certificate expired on ") + date + " UTC",
+                 "etcd refuses new connections with an expired certificate", "renew the file; no restart is needed",
+                 left_ms > 0 ? admin::kWarning : admin::kError});
 }
 
 void EtcdCredentials::read_password(std::string& password) {

@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
+#include "admin/findings.h"
 #include "base/result.h"
 #include "config/config.h"
 #include "etcd/client.h"
@@ -22,6 +24,9 @@ namespace shoal::app {
 
 /// Checks that the password and TLS files are usable. This runs at startup and in `shoal config check`.
 [[nodiscard]] Result<void> check_etcd_files(const config::Etcd& etcd);
+
+/// Adds a finding if the certificate in etcd.cert_file has expired, or is about to.
+void find_etcd_certificate_expiry(const config::Etcd& etcd, std::vector<admin::Finding>& out);
 
 /// Reads the credential files again on every call, so that they can be rotated. `etcd` must outlive this object.
 class EtcdCredentials final : public etcd::Credentials {

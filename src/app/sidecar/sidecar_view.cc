@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "app/etcd/etcd_files.h"
 #include "reactor/fs/output_state.h"
 #include "reactor/system.h"
 #include "status/servers/server_list.h"
@@ -151,6 +152,7 @@ void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>
   dropped_logs_.find_trouble(now, out);
   haproxy_log_output(config_, *core_).find_trouble(out);
   if (state_file_ != nullptr) state_file_->find_trouble(out);
+  find_etcd_certificate_expiry(config_.etcd, out);
   if (routing_ == nullptr) return;
   routing_->find_trouble(out);
   if (etcd_ != nullptr) etcd_->routes()->find_trouble(out);

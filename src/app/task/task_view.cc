@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "app/etcd/etcd_files.h"
 #include "config/audience.h"
 #include "status/task/task_metrics.h"
 
@@ -12,6 +13,7 @@ namespace shoal::app {
 
 TaskView::TaskView(Announcements& announcements, const config::Config& config, Source source)
     : announcements_(announcements),
+      etcd_(config.etcd),
       source_(std::move(source)),
       health_(config.health.min_proxies),
       join_{config.node.local, !config.gossip.join.empty(), config::has_routes(config.task)} {}
@@ -61,6 +63,7 @@ void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Findi
     if (!places.empty()) host.open_listeners.push_back(std::move(places));
   }
   status::find_in_task(report(), task, host, since, out);
+  find_etcd_certificate_expiry(etcd_, out);
 }
 
 void TaskView::measure(Instant now, admin::Exposition& out) const {

@@ -48,6 +48,7 @@ class TaskView final : public RoleView {
   [[nodiscard]] admin::TaskStatus own_status(Instant now) const;
 
   Announcements& announcements_;
+  const config::Etcd& etcd_;
   Source source_;
   admin::TaskHealth health_;
   const status::JoinSetup join_;

@@ -87,13 +87,13 @@ class Certificates:
         """Returns (certificate file, key file) for a new client. etcd uses the common name `name` as the user name."""
         return self.issue(name, "clientAuth")
 
-    def issue(self, name, usage, extension=""):
+    def issue(self, name, usage, extension="", days=30):
         request, certificate, extensions = self._path(f"{name}.csr"), self._path(f"{name}.crt"), self._path("ext")
         with open(extensions, "w", encoding="ascii") as f:
             f.write(f"extendedKeyUsage={usage}\n{extension}\n")
         _openssl("req", "-new", *self._new_key(name), "-subj", f"/CN={name}", "-out", request)
         _openssl("x509", "-req", "-in", request, "-CA", self.ca_file, "-CAkey", self._path("ca.key"),
-                 "-CAcreateserial", "-days", "30", "-extfile", extensions, "-out", certificate)
+                 "-CAcreateserial", "-days", str(days), "-extfile", extensions, "-out", certificate)
         return certificate, self._path(f"{name}.key")
 
     def _new_key(self, name):

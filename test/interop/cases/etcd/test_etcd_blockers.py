@@ -108,3 +108,16 @@ def test_doctor_does_not_blame_udp_for_a_key_that_is_gone(scene):
     stage.delete("web-1")
     finding, _ = doctor.wait_for(stage.proxy, "its key is gone from etcd")
     check("etcd" in finding["fix"], f"the fix is not about etcd: {finding}")
+
+
+@test(seconds=60)
+def test_doctor_reports_an_expired_client_certificate_while_the_connection_lasts(scene):
+    cluster = etcd.Cluster(scene, tls=etcd.Certificates(scene))
+    certificate, key = cluster.tls.client("shoal")
+    _, sidecar, task = pair_of(scene, cluster, "one", cert_file=certificate, key_file=key)
+    task.log.wait_for(REGISTERED, 20)
+    sidecar.log.wait_for(READ, 20)
+    check("cert_file" not in str(doctor.of(task)), "a fresh certificate is reported")
+    cluster.tls.issue("shoal", "clientAuth", days=0)
+    for shoal in (sidecar, task):
+        doctor.wait_for(shoal, "etcd.cert_file.*expired on")
