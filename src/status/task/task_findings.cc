@@ -9,6 +9,9 @@
 namespace shoal::status {
 namespace {
 
+constexpr const char* kKeyMayServe =
+    "it gets requests only where a sidecar accepts its key in etcd, to which tokens do not apply";
+
 /// `seen` is the reason that `shoal health` gives.
 admin::Finding worker_finding(const TaskReport& report, const HostFacts& host, const std::string& seen) {
   if (report.own.stopping) return admin::intended_finding(std::string(report.own.name), seen, "it gets no requests");
@@ -44,6 +47,7 @@ admin::Finding rotation_finding(const TaskReport& report, const HostFacts& host,
   if (report.is_out_by_hand())
     return admin::intended_finding(std::string(report.own.name), seen, "it gets no new requests");
   admin::Finding out{std::string(report.own.name), seen, "it gets no requests, or fewer than it could", ""};
+  if (report.own.registered == admin::Registered::kYes) out.matters = kKeyMayServe;
   if (report.own.registered != admin::Registered::kUnasked) return out;
   if (report.sidecars.sidecars_here() > 0) {
     if (!report.ready(Instant{}).healthy) return out;
@@ -113,6 +117,7 @@ void find_refusals(const TaskReport& report, const admin::TaskStatus& task, Inst
       if (row.reason.empty() || (is_said && (sidecar.by_operator || !report.is_out_by_hand()))) return;
       admin::Finding finding{"the sidecar " + std::string(sidecar.name), row.reason,
                              "its HAProxy sends this task no requests", ""};
+      if (report.own.registered == admin::Registered::kYes && !sidecar.by_operator) finding.matters = kKeyMayServe;
       if (row.state == admin::ServerState::kRefused) finding.severity = admin::kError;
       if (sidecar.by_operator) finding.severity = admin::kInfo;
       finding.intended = sidecar.by_operator;

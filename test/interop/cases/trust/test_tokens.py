@@ -12,6 +12,7 @@ from rig import (KEY_TEXT, POOL, PYTHON, SHOAL, WORKER, Say, Worker, check, free
                  own_run_directory, private_kib, test, wait_until)
 from rig.cli import doctor
 from rig.clients import Load
+from rig.etcd import Cluster
 from rig.proxy.client import RoutedLoad
 from rig.proxy.proxy import Proxy
 from rig.proxy.restarts import replace
@@ -417,3 +418,15 @@ def test_a_token_costs_a_task_at_most_100_kib_of_private_memory(scene):
     plain, with_token = (statistics.median(private_kib(task.pid) for task in group) for group in groups)
     scene.say(f"a task has {plain} KiB of private memory without a token, and {with_token} KiB with one")
     check(with_token - plain <= 100, f"the token costs {with_token - plain} KiB")
+
+
+@test(seconds=90)
+def test_a_revocation_says_that_a_key_in_etcd_keeps_serving(scene):
+    own_run_directory()
+    endpoints = Cluster(scene).endpoints
+    proxy = TokenProxy(scene, more={"etcd": {"endpoints": endpoints}})
+    token = proxy.token(f"--route {APP}")
+    task = serving(scene, proxy, "web-1", token, more={"etcd": {"endpoints": endpoints, "value": "json"}})
+    Commands().run(f"token revoke {token.id} --control-socket {proxy.control_socket}")
+    finding, _ = doctor.wait_for(task, "is revoked")
+    check("its key in etcd" in finding["matters"], f"untrue: {finding}")
