@@ -63,6 +63,7 @@ void visit(V& v, RevokedToken& x) {
   v("missed_by", x.missed_by);
   v("save_error", x.save_error);
   v("reports_only", x.reports_only);
+  v("reads_etcd", x.reads_etcd);
 }
 
 std::string to_json(const TokenRequest& request) { return object_json(request); }

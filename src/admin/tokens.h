@@ -75,6 +75,7 @@ struct RevokedToken {
   std::vector<std::string> missed_by{};     // These get it when they are back.
   std::string save_error{};                 // This says why the revocation is not on the answering proxy's disk.
   bool reports_only = false;
+  std::optional<bool> reads_etcd{};  // This is set if the answering proxy also takes servers from etcd.
 };
 
 [[nodiscard]] std::string to_json(const TokenRequest& request);

@@ -113,6 +113,7 @@ bool TokenApi::finish(const Waiting& waiting) const {
   admin::RevokedToken result{trust::describe_token(waiting.grant, trust_.ledger(), unix_seconds_now()),
                              {std::string(gossip_.name())}};
   result.reports_only = config_.trust.reports_only;
+  if (!config_.etcd.endpoints.empty()) result.reads_etcd = true;
   bool awaits_proxy = false;
   for (const auto& [id, peer] : trust_.guard().roster().peers()) {
     if (!peer.is_proxy() || peer.is_leaving || peer.is_replaced || peer.status == serf::Status::kLeft) continue;

@@ -82,6 +82,11 @@ Outcome tell_revocation(const ControlReply& reply, Format format) {
   }
   if (!out.errors.empty()) out.exit_code = kExitFailed;
   if (result.reports_only) out.errors.emplace_back("note: the token's tasks stay while trust.report_only is set");
+  if (result.reads_etcd.value_or(false)) {
+    out.errors.emplace_back(
+        "note: a task that also registers in etcd keeps getting requests, because tokens do not apply to etcd; stop "
+        "it, or take away its access to etcd and delete its key");
+  }
   return out;
 }
 

@@ -427,6 +427,6 @@ def test_a_revocation_says_that_a_key_in_etcd_keeps_serving(scene):
     proxy = TokenProxy(scene, more={"etcd": {"endpoints": endpoints}})
     token = proxy.token(f"--route {APP}")
     task = serving(scene, proxy, "web-1", token, more={"etcd": {"endpoints": endpoints, "value": "json"}})
-    Commands().run(f"token revoke {token.id} --control-socket {proxy.control_socket}")
+    Commands().run(f"token revoke {token.id} --control-socket {proxy.control_socket}", says=["registers in etcd"])
     finding, _ = doctor.wait_for(task, "is revoked")
     check("its key in etcd" in finding["matters"], f"untrue: {finding}")
