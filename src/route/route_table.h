@@ -16,13 +16,14 @@
 
 namespace shoal::route {
 
-/// An Origin records which version of a service (choice.h) has added a route, so that any proxy can take the route back
-/// after a rollback. It is dropped once that version has been replaced in good order.
+/// An Origin records which version of a service (choice.h) has added a route or changed its options, so that any proxy
+/// can undo that after a rollback. It is dropped once that version has been replaced in good order.
 struct Origin {
   std::string version{};  // This is empty if the route has no origin.
   // This is the Choice::revision under which the route was added, or 0 if the version has merely stood in.
   std::int64_t revision = 0;
-  // If the version has taken the route over from another backend, these fields hold what a rollback restores.
+  // If the version has taken the route over from another backend, or has changed its options, these fields hold what a
+  // rollback restores.
   Target former{};
   std::int64_t former_since_ms = 0;
 
@@ -38,6 +39,8 @@ struct Entry {
   Origin origin{};
 
   [[nodiscard]] bool is_removed() const { return target.backend.empty(); }
+  /// Returns true if the origin's version has only changed the options of a route that its backend already had.
+  [[nodiscard]] bool has_former_options() const { return !is_removed() && origin.former.backend == target.backend; }
   /// Returns version + 1, capped at the largest value that parse_entry() accepts. Other proxies would treat an entry
   /// with a larger version as corrupt, and keep overwriting it.
   [[nodiscard]] std::int64_t next_version() const;

@@ -361,7 +361,7 @@ bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, co
     return true;
   }
   if (task.role != Role::kChosen) return true;
-  if (task.is_canary && entry->origin.version != task.version) return false;
+  if (task.is_canary && (entry->origin.version != task.version || entry->has_former_options())) return false;
   if (!task.is_ready || !knowledge_.has_peers_routes) return false;
   const bool is_overruled = is_revoked(*entry) || takes_back(claimant, route, *entry);
   if (!is_overruled && are_options_wanted(now_ms, route, *entry, task)) return false;
@@ -374,7 +374,9 @@ bool Router::settle_options(std::int64_t now_ms, const ClaimedRoute& claimed, co
   // Keep since_ms, the time at which the backend got the route. If that time advanced, the other proxies would see a
   // later, competing claim and restore their own entry.
   const std::int64_t version = std::max(now_ms, entry->next_version());
-  table_.put(route, {sponsored_target(claimed, task), entry->since_ms, version, entry->origin});
+  const bool is_undone = entry->has_former_options() && entry->origin.former.options == wanted;
+  const Origin origin = is_undone ? Origin() : origin_for(route, task, true);
+  table_.put(route, {sponsored_target(claimed, task), entry->since_ms, version, origin});
   has_news_ = true;
   return true;
 }
@@ -502,7 +504,7 @@ void Router::merge(std::int64_t now_ms, std::string_view route, const Entry& the
   if (is_owned && ours->since_ms < theirs.since_ms && !theirs.target.sponsor.outranks(ours->target.sponsor)) {
     const auto owner = backends_.find(ours->target.backend);
     // A task on standby does not defend a route that the peer may have taken back from its version.
-    const bool is_taken_back = theirs.is_removed() && !ours->origin.version.empty();
+    const bool is_taken_back = theirs.is_removed() && !ours->origin.version.empty() && !ours->has_former_options();
     if (owner != backends_.end() && owner->second.has_tasks_since_ms < theirs.since_ms &&
         (is_taken_back ? is_needed(route, owner->second) : is_claimed(route, owner->second))) {
       table_.put(route, {ours->target, ours->since_ms, theirs.next_version(), ours->origin});

@@ -1,6 +1,7 @@
 // Implements the part of Router that takes back the routes of a version that was given up. For example, v2 of the
 // service `app` also claims other.example.com/api. After a rollback, those requests must reach the service `other`
-// again. If v2 has taken a route over from a backend without tasks, that backend gets it back.
+// again. If v2 has taken a route over from a backend without tasks, that backend gets it back. If v2 has changed the
+// options of a route that an earlier version has left behind, the route gets its former options back.
 //
 // The route's entry names the version that has added it (Origin). Entries are saved and copied, so a proxy can decide
 // this after a restart, and also if another proxy has added the route.
@@ -12,10 +13,14 @@ namespace shoal::route {
 
 Origin Router::origin_for(const std::string& route, const Task& task, bool is_routed) const {
   const Entry* const before = table_.find(route);
-  if (before != nullptr && before->target.backend == task.backend) return before->origin;
+  const std::int64_t revision = std::max<std::int64_t>(static_cast<std::int64_t>(task.revision), 1);
+  if (before != nullptr && before->target.backend == task.backend) {
+    const bool is_new_version = !task.version.empty() && task.version != before->origin.version;
+    if (!is_new_version || task.role != Role::kChosen || is_revoked(*before)) return before->origin;
+    return {task.version, revision, before->target, before->since_ms};
+  }
   // The first routes of a backend belong to the service, because there is no earlier version to return to.
   if (task.version.empty() || !is_routed) return {};
-  const std::int64_t revision = std::max<std::int64_t>(static_cast<std::int64_t>(task.revision), 1);
   const std::int64_t added_in = task.role == Role::kStandIn ? 0 : revision;
   if (before == nullptr || before->is_removed()) return {task.version, added_in};
   return {task.version, added_in, before->target, before->since_ms};
@@ -64,16 +69,29 @@ void Router::settle_addition(std::int64_t now_ms, const std::string& route, cons
   }
   // The entry may have arrived before the rule that has chosen its version.
   if (was_chosen && revision <= entry.origin.revision) return;
-  const bool is_adopted = std::any_of(backend.tasks.begin(), backend.tasks.end(), [&](TaskId id) {
+  bool is_adopted = false;
+  for (const TaskId id : backend.tasks) {
     const Claimant& claimant = tasks_.find(id)->second;
-    return claimant.task.role == Role::kChosen && needs(claimant, route);
-  });
+    if (claimant.task.role != Role::kChosen || !needs(claimant, route)) continue;
+    // settle_options() needs the former options, to see whether this task merely goes back to them.
+    if (entry.has_former_options() && claimant.verdict.has_pending_options) return;
+    is_adopted = true;
+  }
   if (is_adopted) return set_origin({});
   if (is_needed(route, backend)) return;
   if (was_chosen && !choice.rolled_back.contains(version)) {
     // A version that was replaced in good order leaves its routes behind, as every task does. If it is at 0%, the
     // sidecars may yet find that it is rolled back.
     if (choice.set_to_zero != version) set_origin({});
+    return;
+  }
+  if (entry.has_former_options()) {
+    Target former = entry.origin.former;
+    // A route that was added since may rely on the present protection.
+    if (!heir_of(route, entry, entry.origin.revision).empty())
+      former.options.tighten(entry.target.options.protection());
+    table_.put(route, {former, entry.since_ms, std::max(now_ms, entry.next_version())});
+    must_review_all_ = true;
     return;
   }
   std::erase_if(retractions_, [this](const auto& row) { return table_.find(row.first) == nullptr; });

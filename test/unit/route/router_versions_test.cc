@@ -212,6 +212,39 @@ TEST_CASE_FIXTURE(Site, "A rollback after a restart gives a route back to its fo
   CHECK(router.strays({}).empty());
 }
 
+TEST_CASE_FIXTURE(Site, "A rollback restores the options of a route that an earlier version has left behind") {
+  claim(3, Role::kChosen, "a.com a.com/admin", "2.auth=a 2.max_body=1K");
+  claim(1, Role::kStandby, "a.com", "");
+  router.remove_task(3);
+  choose(1);
+  close_servers();
+  claim(2, Role::kStandby, "a.com a.com/admin", "2.max_body=1G");
+  choose(2);
+  close_servers();
+  const auto of_admin = [this] { return router.in_force().at("a.com/admin").options.text(); };
+  REQUIRE(of_admin() == "max_body=1G");
+  SUBCASE("the version's task still runs") {}
+  SUBCASE("the proxy has restarted") {
+    restart();
+    claim(1, Role::kStandby, "a.com", "");
+    claim(2, Role::kChosen, "a.com a.com/admin", "2.max_body=1G");
+  }
+  roll_back();
+  CHECK(of_admin() == "auth=a max_body=1K");
+  CHECK(router.table().routes_with_origin().empty());
+}
+
+TEST_CASE_FIXTURE(Site, "The options of a rolled-back version are not kept for a later rollback") {
+  claim(1, Role::kChosen, "a.com", "auth=a");
+  claim(2, Role::kStandby, "a.com", "");
+  choose(2);
+  close_servers();
+  REQUIRE(options().empty());
+  roll_back();
+  CHECK(options() == "auth=a");
+  CHECK(router.table().routes_with_origin().empty());
+}
+
 TEST_CASE_FIXTURE(Site, "Only a task under a rule waits for the route of a backend that has just stopped") {
   add_other("o.com");
   router.note_stop(now_ms, 9);

@@ -210,6 +210,23 @@ def test_a_canary_whose_options_turn_clients_away_is_rolled_back(scene):
 
 
 @test(seconds=150)
+def test_a_rollback_restores_the_protection_of_a_leftover_route(scene):
+    site, admin = Site(scene), f"{APP}/admin"
+    first = site.start("v1", f"{admin} {AUTH}", routes=(APP, admin))
+    site.share("version=v1 100%")
+    site.start("v2", state="standby")
+    site.deploy("version=v2 --keep-old --probation 1s")
+    check(first.stop() == 0, "the task's exit code")
+    site.start("v3", routes=(APP, admin), state="standby")
+    site.expect({APP: "v2", admin: 401})
+    site.deploy("version=v3 --keep-old --probation 1s")
+    site.expect({admin: "v3"})
+    site.deploy("--rollback")
+    site.expect({APP: "v2", admin: 401})
+    check(site.client.get(admin, ALICE).worker == "v2", "the password")
+
+
+@test(seconds=150)
 def test_doctor_does_not_claim_503_for_a_task_that_is_silent_and_serves(scene):
     site = Site(scene)
     task = site.start("v1")
