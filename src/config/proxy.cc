@@ -58,7 +58,7 @@ void check_fixed_routes(Loaded& loaded) {
   const Proxy& proxy = loaded.config.proxy;
   warn_of_parameters(
       proxy.routes, [](const auto& row) -> const std::string& { return row.first; }, "proxy.routes", loaded);
-  advise_on_options(proxy.routes, {}, "proxy.routes", loaded);
+  advise_on_options(proxy.routes, "proxy.routes", loaded);
   for (const auto& [route, target] : proxy.routes) {
     route::Options of_proxy = target.options;
     of_proxy.put(route::kOwnStrip, {});

@@ -9,8 +9,8 @@
 namespace shoal::config {
 
 /// Refuses redirects that never end, and warns of values that the proxy would not treat as they suggest. `key` is the
-/// setting that has the options. `shared` are the options that a service has for all its routes.
-void advise_on_options(const route::Routes& routes, const route::Options& shared, std::string_view key, Loaded& loaded);
+/// setting that has the options.
+void advise_on_options(const route::Routes& fixed, std::string_view key, Loaded& loaded);
 void advise_on_options(const route::Declaration& declaration, std::string_view key, Loaded& loaded);
 
 }  // namespace shoal::config

@@ -50,59 +50,55 @@ std::string backend_options_of(const RouteRow& row) {
 
 bool is_protected(const RouteRow& row) { return row.option(route::kAuth) || row.option(route::kAllow); }
 
-/// Returns the part of the route's path that the worker does not see.
-std::string_view stripped_part_of(const RouteRow& row) {
-  if (!row.strip_prefix) return {};
-  const std::string_view path = route::path_of(row.route);
-  const std::string_view part = path.substr(0, row.option(route::kStripOnly).value_or(path).size());
-  return part.substr(0, part.find_last_not_of('/') + 1);
-}
-
 bool reaches_tasks(const RouteRow& row) {
   return !row.option(route::kRedirectTo) &&
          (row.ignores_options || !(row.option(route::kRedirect) || row.option(route::kRespond)));
 }
 
-/// Returns true if the route, or a wider one of its backend, has auth=off or allow=off.
-bool is_open_on_purpose(const RouteRow& row, const route::Router& router) {
-  const auto exempts = [&row](const route::Target& target) {
-    return target.backend == row.backend && (target.options.value_of(route::kAuth) == route::kOff ||
-                                             target.options.value_of(route::kAllow) == route::kOff);
-  };
-  std::vector<std::string> names = route::routes_covering(row.route);
-  names.push_back(row.route);
-  return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-    const auto fixed = router.rules().fixed.find(name);
-    const auto claimed = router.table().rows().find(name);
-    return (fixed != router.rules().fixed.end() && exempts(fixed->second)) ||
-           (claimed != router.table().rows().end() && exempts(claimed->second.entry.target));
-  });
+/// Returns true if the settings or a task have written options for the route that pass the test. Unlike the options in
+/// force, those still have the value "off".
+template <typename Test>
+bool is_written_with(const route::Router& router, const std::string& route, const std::string& backend, Test test) {
+  if (const auto fixed = router.rules().fixed.find(route); fixed != router.rules().fixed.end()) {
+    const route::Options* const claimed = router.demands().valid_claim_of(route, backend);
+    return test(fixed->second.options) || (claimed != nullptr && test(*claimed));
+  }
+  const route::Entry* const entry = router.table().find(route);
+  return entry != nullptr && test(entry->target.options);
 }
 
-/// Reports a path of a worker that has a protected route, while another host or prefix leads there without one.
-void add_open_twin_finding(const admin::RouteList& all, std::vector<admin::Finding>& out) {
-  std::map<std::string_view, const RouteRow*> rows;
-  std::map<std::string_view, std::map<std::string_view, const RouteRow*>> protected_paths;
-  for (const RouteRow& row : all.routes) {
-    rows.emplace(row.route, &row);
-    const std::string_view path = route::path_of(row.route).substr(stripped_part_of(row).size());
-    if (is_protected(row) && path.size() > 1) protected_paths[row.backend].emplace(path, &row);
-  }
-  for (const RouteRow& open : all.routes) {
-    const auto paths = protected_paths.find(open.backend);
-    if (paths == protected_paths.end() || is_protected(open) || !reaches_tasks(open)) continue;
-    for (const auto& [path, guarded] : paths->second) {
-      const std::string twin = std::string(route::host_of(open.route)).append(stripped_part_of(open)).append(path);
-      const std::vector<std::string> matching = route::routes_matching(twin);
-      const auto taken =
-          std::find_if(matching.begin(), matching.end(), [&](const auto& one) { return rows.contains(one); });
-      if (taken == matching.end() || *taken != open.route || open.route == twin) continue;
-      return out.push_back(
-          {open.route, "the route leads to the same tasks as " + guarded->route + ", without its protection",
-           "clients may reach the protected pages as " + twin,
-           "add the route " + twin + " with that protection, or with auth=off if it is meant to be open",
-           admin::kWarning, open.backend});
+/// WiderRoutes finds the route that would get the requests of another route in its absence.
+class WiderRoutes {
+ public:
+  explicit WiderRoutes(const admin::RouteList& all) {
+    for (const RouteRow& row : all.routes) {
+      if (row.state != admin::RouteState::kRemoving) rows_.emplace(row.route, &row);
     }
+  }
+
+  /// Returns null if there is no such route, or if the requests of either route reach no task.
+  [[nodiscard]] const RouteRow* of(const RouteRow& row) const {
+    if (!reaches_tasks(row)) return nullptr;
+    for (const std::string& wider : route::routes_covering(row.route)) {
+      const auto found = rows_.find(wider);
+      if (found != rows_.end() && wider != row.route) return reaches_tasks(*found->second) ? found->second : nullptr;
+    }
+    return nullptr;
+  }
+
+ private:
+  std::map<std::string_view, const RouteRow*> rows_;
+};
+
+void add_exposure_findings(const route::Router& router, std::vector<admin::Finding>& out) {
+  constexpr std::size_t kFindingsMax = 8;
+  const std::size_t end = out.size() + kFindingsMax;
+  const route::Routes routes = router.in_force();
+  for (const route::Exposure& one : exposures_of(routes, router)) {
+    if (out.size() == end) return;
+    out.push_back({one.route, "the route leads to the same tasks as " + one.guarded + ", without its protection",
+                   "clients may reach the protected pages as " + one.example, one.fix, admin::kWarning,
+                   routes.at(one.route).backend});
   }
 }
 
@@ -180,39 +176,28 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
     const route::PlaceholderNote note = placeholder_note_of(*row);
     out.push_back(copied.finding(note.fault, "the header does not have the value that is meant", note.fix));
   }
-  add_open_twin_finding(all, out);
   add_maintenance_findings(all, out);
 }
 
-void add_bypass_findings(const admin::RouteList& all, const route::Router& router, std::vector<admin::Finding>& out) {
-  std::map<std::string_view, const RouteRow*> by_route;
-  std::map<std::string_view, const RouteRow*> whole_by_backend;
-  for (const RouteRow& row : all.routes) {
-    const bool is_plain = route::without_conditions(row.route) == row.route;
-    if (!is_plain || !is_protected(row) || !reaches_tasks(row) || row.state == admin::RouteState::kRemoving) continue;
-    by_route.emplace(row.route, &row);
-    if (route::path_of(row.route) == stripped_part_of(row)) whole_by_backend.emplace(row.backend, &row);
-  }
-  const auto is_open = [&router](const RouteRow& row) {
-    return !is_protected(row) && reaches_tasks(row) && !is_open_on_purpose(row, router);
-  };
-  const std::string fix = "give the route that protection, or auth=off if it is meant to be open";
-  const RouteGroup twins(all,
-                         [&](const RouteRow& row) { return whole_by_backend.contains(row.backend) && is_open(row); });
-  if (const RouteRow* const row = twins.first()) {
-    out.push_back(twins.finding(
-        "the route leads to the same tasks as " + whole_by_backend.at(row->backend)->route + ", without its protection",
-        "clients may reach the protected pages through this route", fix));
-  }
-  const RouteGroup exact(all, [&](const RouteRow& row) {
-    const auto wider = by_route.find(route::without_conditions(row.route));
-    return route::is_exact(row.route) && wider != by_route.end() && wider->second->backend != row.backend &&
-           is_open(row);
+std::vector<route::Exposure> exposures_of(const route::Routes& routes, const route::Router& router) {
+  return route::exposures_in(routes, router.rules().fixed, [&](const std::string& route) {
+    return is_written_with(router, route, routes.at(route).backend, route::has_exemption);
   });
-  if (const RouteRow* const row = exact.first()) {
-    out.push_back(exact.finding("the route takes its path from " + std::string(route::without_conditions(row->route)) +
-                                    ", without that route's protection",
-                                "every client may request that path", fix));
+}
+
+void add_bypass_findings(const admin::RouteList& all, const route::Router& router, std::vector<admin::Finding>& out) {
+  add_exposure_findings(router, out);
+  const WiderRoutes wider_routes(all);
+  const RouteGroup open(all, [&](const RouteRow& row) {
+    const RouteRow* const wider = is_protected(row) ? nullptr : wider_routes.of(row);
+    return wider != nullptr && is_protected(*wider) && wider->backend != row.backend &&
+           route::host_of(wider->route) == route::host_of(row.route) &&
+           !is_written_with(router, row.route, row.backend, route::has_exemption);
+  });
+  if (const RouteRow* const row = open.first()) {
+    out.push_back(open.finding(
+        "the route takes its path from " + wider_routes.of(*row)->route + ", without that route's protection",
+        "every client may request that path", "give the route that protection, or auth=off if it is meant to be open"));
   }
 }
 

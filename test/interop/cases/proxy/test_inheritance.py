@@ -2,8 +2,9 @@
 import dataclasses
 import itertools
 import random
+import subprocess
 
-from rig import SEED, check, test, wait_until
+from rig import SEED, SHOAL, check, test, wait_until
 from rig.cli import doctor
 from rig.proxy.options import login, option_task, seen, serving, user_line
 from rig.proxy.proxy import Proxy
@@ -68,6 +69,58 @@ def test_doctor_finds_an_open_second_host_and_an_open_exact_route(scene):
     for pattern in r"^alias.test .*same tasks as app.test,", r"^shop.test/admin\[exact. .*from shop.test/admin,":
         finding, _ = doctor.wait_for(proxy, pattern)
         check("more like it" not in finding["seen"], f"a route that is open on purpose is counted: {finding}")
+
+
+def warned_routes(proxy, words):
+    return {finding["about"] for finding in doctor.of(proxy) if words in finding["seen"]}
+
+
+def config_check(shoal):
+    done = subprocess.run([SHOAL, "config", "check", "-c", shoal.config], capture_output=True, text=True, check=False)
+    return done.stdout + done.stderr
+
+
+def stripping_services(domain, is_mended):
+    """Returns the routes, options and strip_prefix of services whose last route exposes protected pages, unless
+    `is_mended` applies the fix that the warning names."""
+    a, b, c, e = (f"{name}.{domain}" for name in "abce")
+    services = [([f"{a}/api", f"{a}/health"], ["auth=one", f"{a}/health auth=off"], True),
+                ([b, f"{b}/pub"], ["auth=one", f"{b}/pub auth=off"], False),
+                ([f"{c}/api", f"{c}/v1"], [f"{c}/api auth=one"], True),
+                ([f"{e}/wiki", f"{e}/wiki/admin", f"{e}/wiki/up"], [f"{e}/wiki/admin auth=one"], True)]
+    for routes, options, strips in services:
+        own = ["strip_prefix=false", "auth=off"] if is_mended else [] if strips else ["strip_prefix=true"]
+        yield routes, list(dict.fromkeys(options + [f"{routes[-1]} {option}" for option in own])), strips
+
+
+@test(seconds=180)
+def test_a_stripped_route_that_exposes_protected_pages_is_reported_until_it_is_mended(scene):
+    proxy = with_lists(scene, routes=["d.test/wiki d strip auth=one", "d.test/wiki/health d strip auth=off",
+                                      "d.ok/wiki ok strip auth=one", "d.ok/wiki/health ok strip_prefix=false auth=off",
+                                      "all.ok/wiki ok strip allow=0.0.0.0/0,::/0"])
+    check(config_check(proxy).count("exposes the protected pages") == 1, config_check(proxy))
+    exposing = {"d.test/wiki/health"}
+    for domain in ("test", "ok"):
+        for n, (routes, options, strips) in enumerate(stripping_services(domain, domain == "ok")):
+            task = serving(scene, proxy, f"{domain}{n}", *routes, options=options, strip_prefix=strips)
+            for said in (config_check(task), task.log.text()):
+                check((f"{routes[-1]} exposes the protected pages" in said) == (domain == "test"), said)
+            path = seen(proxy.client, f"{routes[-1]}/admin")["target"]
+            check((path == "/admin") == (domain == "test"), f"{routes[-1]} gives the worker {path}")
+            exposing |= {routes[-1]} if domain == "test" else set()
+    check(warned_routes(proxy, "same tasks as") == exposing, doctor.of(proxy))
+    logged = [line for line in proxy.log.text().splitlines() if "a route exposes the protected pages" in line]
+    check(len(logged) == len(exposing) and all(route in "".join(logged) for route in exposing), logged)
+
+
+@test(seconds=120)
+def test_doctor_finds_an_open_route_of_another_backend_below_a_protected_path(scene):
+    proxy = with_lists(scene)
+    serving(scene, proxy, "web", f"{APP}/admin", options=["auth=one"])
+    serving(scene, proxy, "users", f"{APP}/admin/users", f"{APP}/admin/users/new", f"{APP}/administration")
+    serving(scene, proxy, "login", f"{APP}/admin/login", options=["auth=off"])
+    finding, _ = doctor.wait_for(proxy, "^app.test/admin/users .*from app.test/admin,")
+    check("more like it" not in finding["seen"], f"a route that is open on purpose is counted: {finding}")
 
 
 @test(seconds=120)

@@ -106,7 +106,7 @@ class Site:
 
     def start_as_task(self, name):
         return self.proxy.wait_serving(routed_task(
-            self.scene, self.proxy, name, f"{HOST}/oauth2", backend="sso", listen=None,
+            self.scene, self.proxy, name, f"{HOST}/oauth2", backend="sso", listen=None, route_option=["auth=off"],
             more={"worker": {"command": self.command("127.0.0.1:{port}"), "socket": "reserve"}}))
 
     def start_by_itself(self, port):
