@@ -199,6 +199,19 @@ void add_bypass_findings(const admin::RouteList& all, const route::Router& route
         "the route takes its path from " + wider_routes.of(*row)->route + ", without that route's protection",
         "every client may request that path", "give the route that protection, or auth=off if it is meant to be open"));
   }
+  const auto lifts_limit = [](const route::Options& options) {
+    return options.value_of(route::kMaxBody) == route::kOff;
+  };
+  const RouteGroup unlimited(all, [&](const RouteRow& row) {
+    const RouteRow* const wider = row.option(route::kMaxBody) ? nullptr : wider_routes.of(row);
+    return wider != nullptr && wider->option(route::kMaxBody) && wider->backend == row.backend &&
+           !is_written_with(router, row.route, row.backend, lifts_limit);
+  });
+  if (const RouteRow* const row = unlimited.first()) {
+    out.push_back(unlimited.finding("the route does not inherit the max_body of " + wider_routes.of(*row)->route,
+                                    "clients may send bodies of any size to the same tasks",
+                                    "give the route its own max_body, or max_body=0 if it is meant to have no limit"));
+  }
 }
 
 void add_lockout_findings(const admin::RouteList& all, const route::Router& router, const config::AuthSchemes& schemes,

@@ -114,6 +114,16 @@ def test_a_stripped_route_that_exposes_protected_pages_is_reported_until_it_is_m
 
 
 @test(seconds=120)
+def test_doctor_finds_a_narrower_route_that_loses_max_body(scene):
+    proxy = with_lists(scene, routes=[f"{APP} web max_body=1K", f"{APP}/free web max_body=0", f"{APP}/set web"])
+    serving(scene, proxy, "web", APP, f"{APP}/hook", f"{APP}/big", f"{APP}/any", f"{APP}/set", backend="web",
+            options=[f"{APP}/big max_body=1G", f"{APP}/any max_body=0", f"{APP}/set max_body=0"])
+    serving(scene, proxy, "other", f"{APP}/other")
+    finding, _ = doctor.wait_for(proxy, "^app.test/hook .*max_body of app.test")
+    check("more like it" not in finding["seen"], f"a route with its own max_body is counted: {finding}")
+
+
+@test(seconds=120)
 def test_doctor_finds_an_open_route_of_another_backend_below_a_protected_path(scene):
     proxy = with_lists(scene)
     serving(scene, proxy, "web", f"{APP}/admin", options=["auth=one"])
