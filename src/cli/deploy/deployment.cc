@@ -428,7 +428,7 @@ DeployStep Deployment::confirm() {
 
 /// The clients would have to move anyway when the old tasks stop. If they move now, they can still be moved back.
 DeployStep Deployment::move_clients() {
-  if (options_.keeps_old && options_.keeps_clients) {
+  if (options_.keeps_old) {
     return keep_untested("sticky clients have kept " + tag() + " from being tested",
                          "After `shoal share " + options_.backend + " " + tag() + " 100% --move-clients`");
   }

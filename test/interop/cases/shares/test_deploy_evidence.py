@@ -67,23 +67,12 @@ def test_evidence_sticky_clients_are_moved_before_the_old_tasks_stop(scene):
 
 
 @test(seconds=120)
-def test_evidence_with_keep_old_sticky_clients_test_the_version_too(scene):
-    service, _ = sticky_service(scene)
-    with StickyClient(service.port) as client:
-        client.wait_for("old")
-        service.deploy("version=v2 --probation 4s --keep-old", background(service.task("bad", "v2", "status=500")), 1,
-                       ["moving the sticky clients", "switching back"])
-        client.wait_for("old")
-
-
-@test(seconds=120)
-def test_evidence_with_keep_clients_sticky_clients_stay_and_the_next_run_judges_the_version(scene):
+def test_evidence_with_keep_old_sticky_clients_stay_and_the_next_run_judges_the_version(scene):
     service, _ = sticky_service(scene)
     command = background(service.task("bad", "v2", "status=500"))
     with StickyClient(service.port) as client:
         client.wait_for("old")
-        service.deploy("version=v2 --probation 4s --keep-old --keep-clients", command,
-                       says=["kept version=v2 from being tested"])
+        service.deploy("version=v2 --probation 4s --keep-old", command, says=["kept version=v2 from being tested"])
         check(client.last == (200, "old"), f"the client has got {client.last}")
         check("version=v2 has not passed its probation" in str(service.sidecar.get("/v1/findings")), "the finding")
         run(service.sidecar, f"share {POOL} version=v2 100% --move-clients")
