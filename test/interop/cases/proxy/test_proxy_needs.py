@@ -12,7 +12,7 @@ import subprocess
 import time
 
 from rig import (SHOAL, accepts_tcp, check, children_of, free_port, hold_true, is_running, own_network, own_tmpfs,
-                 released, test, wait_until)
+                 released, runtime, test, wait_until)
 from rig.cli import doctor
 from rig.cli.commands import said
 from rig.proxy.authorities import Authority, Pebble
@@ -185,6 +185,12 @@ def test_on_a_read_only_disk_haproxy_serves_on_and_a_start_says_why_it_fails(sce
         for command in [["mount", *one] for one in words] if mode == "ro" else [["umount", "--lazy", site.dir]]:
             subprocess.run(command, check=True)
 
+    def master_answers():
+        with contextlib.suppress(OSError):
+            return "# workers" in runtime(f"{site.dir}/master.sock", "show proc; quit")
+
+    # The master of 2.6 makes its socket once more after a reload, and exits if the disk fails at that moment.
+    wait_until(master_answers, 20, "the master to finish its reload")
     load = RoutedLoad([site.client], {APP: "web"}, threads=2)
     remount("ro")
     site.reload("Read-only")
