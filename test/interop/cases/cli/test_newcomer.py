@@ -178,7 +178,7 @@ def test_a_proxy_that_cannot_start_names_the_cure(scene):
     with socket.create_server(("0.0.0.0", 8080)):
         root.is_told(["proxy"], "cannot bind socket", "port 8080 is in use", "with SHOAL_PROXY_HTTP", code=69,
                      SHOAL_PROXY_HTTP="8080")
-    root.is_told(["doctor"], "not running", never="stats socket|haproxy.cfg|sidecar", SHOAL_ROLE="proxy",
+    root.is_told(["doctor"], "none answers", never="stats socket|haproxy.cfg|sidecar", SHOAL_ROLE="proxy",
                  SHOAL_PROXY_DIR=root.state)
     root.is_told([*PROXY, "--acme-email", "me@example.com"], "needs --proxy-domains", code=78)
     own_tmpfs("/usr/sbin")

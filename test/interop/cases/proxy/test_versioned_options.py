@@ -208,7 +208,9 @@ def test_a_deployment_keeps_the_old_tasks_if_the_requests_end_with_the_switch(sc
     site = Site(scene)
     site.start("v1")
     visitors = Visitors(site)
-    site.deploy("version=v2", site.task("v2", "respond=503"), says=["no request has reached version=v2"])
+    # The new worker starts slowly, so that the command has seen the old version's requests by the switch.
+    new = site.task("v2", "respond=503", worker={"ready": "delay:6s"})
+    site.deploy("version=v2", new, says=["no request has reached version=v2"])
     visitors.finish("v1", 503)
     site.deploy("--rollback")
     site.expect({APP: "v1"})
