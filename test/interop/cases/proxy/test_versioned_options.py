@@ -7,7 +7,7 @@ import time
 import offer
 from rig import PROGRAMS, PYTHON, SHOAL, check, hold_true, test, wait_until
 from rig.cli import doctor
-from rig.cli.commands import run
+from rig.cli.commands import end, run
 from rig.proxy.options import option_task
 from rig.proxy.versioned_site import ALICE, APP, AUTH, WRONG_ALLOW, Site, Visitors
 from rig.released import program_of, start
@@ -208,10 +208,14 @@ def test_a_deployment_keeps_the_old_tasks_if_the_requests_end_with_the_switch(sc
     site = Site(scene)
     site.start("v1")
     visitors = Visitors(site)
-    # The new worker starts slowly, so that the command has seen the old version's requests by the switch.
-    new = site.task("v2", "respond=503", worker={"ready": "delay:6s"})
-    site.deploy("version=v2", new, says=["no request has reached version=v2"])
-    visitors.finish("v1", 503)
+    gate = pathlib.Path(scene.path("gate"))
+    new = site.task("v2", worker={"ready": "command", "ready_command": ["test", "-e", str(gate)]})
+    deploy = site.begin("version=v2", new)
+    # The command sees the old version's requests while it waits for the new worker. They end just before the switch.
+    hold_true(lambda: deploy.poll() is None, 6, "the command waits for the new worker")
+    visitors.finish("v1")
+    gate.touch()
+    end(deploy, 0, ["no request has reached version=v2"])
     site.deploy("--rollback")
     site.expect({APP: "v1"})
 
