@@ -125,7 +125,8 @@ class ExposureSearch {
 
   [[nodiscard]] std::string fix_for(const WorkerView& open, bool is_within, const std::string& example) const {
     if (open.strips_whole_path()) {
-      // In these two cases, a route that is added below this one would strip another prefix, and expose a new path.
+      // The usual advice is to add a protected route below this one. That does not help if proxy.routes decides what
+      // this route strips, or if the backend has a wider route: the added route would then strip a different prefix.
       const auto setting = fixed_.find(open.route);
       const bool strips_alone = (setting != fixed_.end() && decides_stripping(setting->second.options)) ||
                                 has_wider_route(open, [](const std::string&) { return true; });

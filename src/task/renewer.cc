@@ -102,8 +102,8 @@ void Renewer::on_worker_failed(Instant now, std::uint32_t generation, std::int32
 }
 
 void Renewer::on_worker_exit(Instant now, std::uint32_t generation, WorkerExit exit, SupervisorOutbox& out) {
-  // If the old worker dies during the new worker's trial period, the new worker is already ready, so it serves at
-  // once.
+  // If the old worker dies during the new worker's trial period, the new worker takes over at once, because it is
+  // already ready.
   const bool is_beside = (step_ == Step::kTrial || step_ == Step::kSharing) && generation_ == supervisor_.newcomer();
   if (generation == supervisor_.generation() && is_beside)
     return supervisor_.on_exit_beside_ready_newcomer(now, exit, out);

@@ -35,7 +35,7 @@ class Probation {
     bool is_in_maintenance = false;
     bool do_clients_stay = false;   // See clients_stay_behind().
     bool misses_a_sidecar = false;  // This is true if a HAProxy may be serving without its sidecar.
-    bool misses_requests = false;   // See misses_requests().
+    bool misses_requests = false;   // True if the backend was busy, and no new task has got a request.
   };
   enum class Verdict : std::uint8_t {
     kRunning,

@@ -21,8 +21,8 @@ constexpr double kServedOldRequestsLeast = 10;
 // Fewer unanswered requests than this do not prolong a probation.
 constexpr std::uint64_t kAskedRequestsLeast = 5;
 
-// A switch has done no harm if a watched task has served this many requests, and most of its own, this long after it.
-// Just after the switch, a few requests may still have the former route options.
+// We take a switch for harmless once a new task has served at least kWorkingRequestsLeast requests, and most of
+// its requests have succeeded. We first wait for kSwitchEffectWithin, because new route options take a moment to apply.
 constexpr double kWorkingRequestsLeast = 3;
 constexpr Duration kSwitchEffectWithin = 3s;
 

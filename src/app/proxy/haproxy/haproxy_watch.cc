@@ -25,7 +25,8 @@ constexpr Duration kFirstContactMax = 2s;
 constexpr Duration kMasterReplyMax = 1s;
 // A master exits when its last worker has ended, but 2.6 was seen to hang instead. Nothing serves during this wait.
 constexpr Duration kWorkerlessMax = 10s;
-constexpr Duration kWorkerCountInterval = 1s;  // A count reads all of /proc.
+// Finding the master's workers reads all of /proc, so we do that only this often.
+constexpr Duration kWorkerCountInterval = 1s;
 
 bool has_master_row(std::string_view text) { return text.find("# workers") != std::string_view::npos; }
 
