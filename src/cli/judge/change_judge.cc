@@ -104,10 +104,7 @@ bool ChangeJudge::misses_requests(const std::string& backend) const {
   if (!switch_) return false;
   const auto old = switch_->before.find({backend, std::nullopt});
   if (old == switch_->before.end() || !old->second.is_busy) return false;
-  return std::none_of(watched_.begin(), watched_.end(), [&backend](const auto& entry) {
-    const auto tally = entry.second.requests.find(backend);
-    return tally != entry.second.requests.end() && (tally->second.requests > 0 || entry.second.is_asked);
-  });
+  return !switch_->reached.contains(backend);
 }
 
 bool ChangeJudge::sees_mostly_errors() const {
@@ -192,6 +189,7 @@ ChangeJudge::OldVersion ChangeJudge::best_old_version(const std::string& backend
 void ChangeJudge::count_own_requests(Instant now, const TaskRow& row, Watched& watched) {
   struct Seen {
     std::uint32_t waiting = 0;
+    std::uint64_t in_flight = 0;
     bool has_answered = false;
     RequestTally fresh;
   };
@@ -205,12 +203,16 @@ void ChangeJudge::count_own_requests(Instant now, const TaskRow& row, Watched& w
     if (server->traffic) seen.waiting += server->traffic->waiting.value_or(0);
     seen.has_answered |= fresh.requests > fresh.failures;
     seen.fresh += fresh;
+    seen.in_flight += server->requests_now.value_or(0);
   }
   for (const auto& [backend, seen] : by_backend) {
     watched.silences[backend].update(now, seen.waiting, seen.has_answered);
     watched.spells[backend].update(now, seen.fresh, best_old_version(backend).failure_rate(), watched.part);
   }
   if (!switch_ || now - switch_->at < kSwitchEffectWithin) return;
+  for (const auto& [backend, seen] : by_backend) {
+    if (seen.fresh.requests > 0 || seen.in_flight > 0) switch_->reached.insert(backend);
+  }
   for (const auto& [backend, tally] : watched.requests) {
     const double served = tally.requests - tally.failures;
     if (served >= kWorkingRequestsLeast && served > tally.failures) switch_->working.insert(backend);

@@ -77,7 +77,8 @@ class ChangeJudge {
   [[nodiscard]] bool awaits_answer() const;
   /// Returns true if the task is watched, and has served a request since without failing it.
   [[nodiscard]] bool has_seen_requests(const std::string& task) const;
-  /// Returns true if the backend was busy up to on_switch(), and no watched task has got a request in it since.
+  /// Returns true if the backend was busy up to on_switch(), and no watched task has had a request in it since.
+  /// The first seconds do not count, because the new route options may take all requests a moment after the switch.
   [[nodiscard]] bool misses_requests(const std::string& backend) const;
   /// Returns true if a watched task fails most of its requests, even if the old version's errors excuse that.
   [[nodiscard]] bool sees_mostly_errors() const;
@@ -125,6 +126,7 @@ class ChangeJudge {
     Instant at{};
     OldVersions before;
     std::set<std::string> working{};  // A watched task has served well in these backends since.
+    std::set<std::string> reached{};  // A watched task has had requests in these backends since the switch took effect.
   };
 
   [[nodiscard]] OldVersion best_old_version(const std::string& backend) const;

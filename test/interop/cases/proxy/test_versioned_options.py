@@ -215,6 +215,8 @@ def test_a_deployment_keeps_the_old_tasks_if_the_requests_end_with_the_switch(sc
     hold_true(lambda: deploy.poll() is None, 6, "the command waits for the new worker")
     visitors.finish("v1")
     gate.touch()
+    # One request that slips through at the switch is no evidence.
+    wait_until(lambda: site.who() == "v2", 30, "the switch")
     end(deploy, 0, ["no request has reached version=v2"])
     site.deploy("--rollback")
     site.expect({APP: "v1"})
