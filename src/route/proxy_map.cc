@@ -156,7 +156,8 @@ class ProxyMap {
     for (const std::string& text : options.values_of(kAllow)) {
       const std::optional<Cidr> range = Cidr::parse(text);
       if (!range) continue;
-      const std::string start = ":allow:" + id + "/" + std::to_string(2 * range->addr.raw().size()) + "/";
+      const std::string start =
+          std::string(kAllowKeyPrefix) + id + "/" + std::to_string(2 * range->addr.raw().size()) + "/";
       for (const std::string& prefix : hex_prefixes(*range)) out_[start + prefix] = "1";
     }
     return id;

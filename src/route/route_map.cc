@@ -22,6 +22,7 @@ constexpr std::string_view kFooterPromise = "# The last line marks the end of th
 constexpr std::string_view kFooter = "# end of shoal routes ";
 constexpr std::string_view kEntryMark = "#@ ";
 constexpr std::string_view kDemandMark = "#! ";
+constexpr std::ptrdiff_t kUnusedRangesMax = 1000;
 
 /// Ranks a key. If several keys match a request, HAProxy uses the key with the highest rank. The auxiliary keys of
 /// proxy_map.h rank above all others, because a route needs them from its first request to its last.
@@ -197,6 +198,11 @@ Result<std::vector<std::string>> map_commands(std::string_view file, std::string
   for (const auto& [key, value] : present) {
     if (!wanted.contains(std::string(key))) deletions.push_back(key);
   }
+  // A request on another thread may have read its route just before the change, and would get 403 without the ranges of
+  // that route's `allow`. No other request reads them, so they stay until a reload, or until there are too many.
+  const auto is_range = [](std::string_view key) { return key.starts_with(kAllowKeyPrefix); };
+  if (std::count_if(deletions.begin(), deletions.end(), is_range) <= kUnusedRangesMax)
+    std::erase_if(deletions, is_range);
   // Add the most specific routes first and delete them last. Otherwise a broader route would briefly get their
   // requests.
   std::stable_sort(puts.begin(), puts.end(),

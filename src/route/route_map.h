@@ -40,6 +40,8 @@ using MapEntries = std::map<std::string, std::string>;
 
 /// A route that must not be served leads to this backend, which does not exist.
 inline constexpr std::string_view kClosedBackend = "shoal_closed";
+/// The keys for the address ranges of the option `allow` begin with this (see proxy_map.h).
+inline constexpr std::string_view kAllowKeyPrefix = ":allow:";
 
 /// Returns the backend's name, followed by the path prefix to strip, if any.
 [[nodiscard]] std::string destination_of(std::string_view route, const Target& target);
@@ -67,7 +69,7 @@ inline constexpr int kUnknownAuthor = -1;
 
 /// Returns the runtime commands that change HAProxy's map into `wanted`. `listed` is the reply to `show map`; the call
 /// fails if that reply is an error. The commands are ordered so that, while they run, every request goes either to its
-/// old backend or to its new one.
+/// old backend or to its new one. They may leave unused ranges of `allow` in the map.
 [[nodiscard]] Result<std::vector<std::string>> map_commands(std::string_view file, std::string_view listed,
                                                             const MapEntries& wanted);
 

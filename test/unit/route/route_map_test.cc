@@ -184,6 +184,14 @@ TEST_CASE("A key that was added by hand is deleted by one command") {
   CHECK(map_commands("/m", "0x1 a;b\\c web\n", {}).value() == Commands{"del map /m a\\;b\\\\c"});
 }
 
+TEST_CASE("The ranges of a former allow stay for the requests under way, until there are too many") {
+  MapEntries before = {{"a.com/", "&web&allow=web/1&"}, {":allow:web/1/8/7F", "1"}};
+  const MapEntries after = {{"a.com/", "web"}};
+  CHECK(map_commands("/m", listing(before), after).value() == Commands{"set map /m a.com/ web"});
+  for (int i = 0; i < 1000; ++i) before[":allow:web/2/8/" + std::to_string(i)] = "1";
+  CHECK(map_commands("/m", listing(before), after).value().size() == before.size());
+}
+
 TEST_CASE("A HAProxy that does not use the map is not taken for one with an empty map") {
   const MapEntries wanted = {{"a.com/", "web"}};
   CHECK(map_commands("/m", "\n", wanted).value() == Commands{"add map /m a.com/ web"});
