@@ -8,6 +8,7 @@
 #include "config/route_options.h"
 #include "config/text.h"
 #include "route/options.h"
+#include "route/route.h"
 
 namespace shoal::config {
 namespace {
@@ -43,22 +44,59 @@ bool is_like_variable(std::string_view name) {
   return std::none_of(name.begin(), name.end(), [](char c) { return (c >= 'a' && c <= 'z') || c == '-'; });
 }
 
-}  // namespace
+bool is_protection(std::string_view option) { return option == route::kAuth || option == route::kAllow; }
 
-std::string warning_about_joined_values(const Setting& setting, std::string_view text, const Words& words) {
-  const bool has_options = setting.unit == kRouteOptionUnit;
-  const bool has_pairs = setting.key == "node.tags" || setting.key == "worker.env";
-  if ((!has_options && !has_pairs) || unquoted(text).starts_with('[')) return {};
+/// Looks for text such as "response_header=X-A: 1,app.test/open allow=off". It is split before `allow`, so the route
+/// becomes a part of the header, and `allow` applies to all routes.
+JoinedValues find_swallowed_route(std::string_view text, const Words& words) {
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    const std::string_view before = words[i - 1];
+    const std::size_t separator = before.find_last_of(",;");
+    if (separator == std::string_view::npos || separator < before.find('=')) continue;
+    const std::string_view last = trimmed(before.substr(separator + 1));
+    const std::string_view option = std::string_view(words[i]).substr(0, words[i].find('='));
+    const bool is_split_at_space = text.find(std::string(last).append(" ").append(option)) != std::string_view::npos;
+    // These options take lists of addresses and of hosts, which look like routes.
+    const bool is_list = before.find("allow=") != before.npos || before.find("redirect_from=") != before.npos;
+    std::string route;
+    if (!is_split_at_space || is_list || last.find_first_of("./") == last.npos) continue;
+    if (!route::parse_route(last, route).empty()) continue;
+    return {
+        "has a route inside the value of an option, so the next option applies to all routes; write one option on "
+        "each line, or a JSON array",
+        is_protection(option)};
+  }
+  return {};
+}
+
+JoinedValues find_misspelt_option(const Words& words) {
   for (const std::string& word : words) {
     for (const std::string_view name : names_in_value(word)) {
-      if (const std::string_view meant = has_options ? misspelt_option(name) : ""; !meant.empty()) {
-        return "has a misspelling of the option " + std::string(meant) +
-               " inside the value of another; correct it, or write a JSON array if it belongs to that value";
-      }
-      if (has_pairs && (!setting.holds_variables || is_like_variable(name))) {
-        return std::string("has NAME=VALUE inside another value; separate the entries with commas") +
-               (setting.holds_variables ? ", or write a JSON array if it belongs to that value" : "");
-      }
+      const std::string_view meant = misspelt_option(name);
+      if (meant.empty()) continue;
+      // A longer name, such as `oauth`, may well belong to the value.
+      return {"has a misspelling of the option " + std::string(meant) +
+                  " inside the value of another; correct it, or write a JSON array if it belongs to that value",
+              is_protection(meant) && name.size() <= meant.size()};
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+JoinedValues find_joined_values(const Setting& setting, std::string_view text, const Words& words) {
+  if (unquoted(text).starts_with('[')) return {};
+  if (setting.unit == kRouteOptionUnit) {
+    JoinedValues found = find_swallowed_route(text, words);
+    return found.text.empty() ? find_misspelt_option(words) : found;
+  }
+  if (setting.key != "node.tags" && setting.key != "worker.env") return {};
+  for (const std::string& word : words) {
+    for (const std::string_view name : names_in_value(word)) {
+      if (setting.holds_variables && !is_like_variable(name)) continue;
+      return {std::string("has NAME=VALUE inside another value; separate the entries with commas") +
+              (setting.holds_variables ? ", or write a JSON array if it belongs to that value" : "")};
     }
   }
   return {};

@@ -40,8 +40,8 @@ TEST_CASE("the value is all behind the first equals sign, and an empty one is no
 TEST_CASE("entries that have probably become one value get a warning, and keep their meaning") {
   for (const char* variable :
        {"SHOAL_TAG=version=v2 zone=a", "SHOAL_NODE_TAGS=a=1,b=2;c=3", "SHOAL_WORKER_ENV=A=1 B=secret",
-        "SHOAL_WORKER_ENV=A=1\nB_2=secret", "SHOAL_ROUTE_OPTION=request_header=X-A: secret, alow=10.0.0.0/8",
-        "SHOAL_ROUTE_OPTION=response_header=X-A: 1 atuh=staff", "SHOAL_ROUTE_OPTION=request_header=X-A: 1;maxbody=1k"}) {
+        "SHOAL_WORKER_ENV=A=1\nB_2=secret", "SHOAL_ROUTE_OPTION=request_header=X-A: secret, oauth=1",
+        "SHOAL_ROUTE_OPTION=response_header=X-A: 1,a.test/up timeout=5m", "SHOAL_ROUTE_OPTION=request_header=X-A: 1;maxbody=1k"}) {
     CAPTURE(variable);
     const Read out = read({variable});
     REQUIRE(out.warnings.size() == 1);
@@ -52,9 +52,25 @@ TEST_CASE("entries that have probably become one value get a warning, and keep t
   for (const char* variable :
        {"SHOAL_TAG=version=v2, zone=a", "SHOAL_TAG=team=shop and blog", "SHOAL_WORKER_ENV=JAVA_OPTS=-Xmx1g -DA=1",
         "SHOAL_WORKER_ENV=DSN=host=db user=app", R"(SHOAL_WORKER_ENV=["ARGS=run DEBUG=1"])",
+        "SHOAL_ROUTE_OPTION=allow=10.0.0.0/8,10.1.0.0/16 auth=staff",
+        "SHOAL_ROUTE_OPTION=redirect_from=a.test,b.test auth=staff",
+        "SHOAL_ROUTE_OPTION=response_header=X-A: a.test,b.test\nauth=staff",
         "SHOAL_ROUTE_OPTION=response_header=Set-Cookie: a=b; path=/; max-age=60, allow=10.0.0.0/8"}) {
     CAPTURE(variable);
     CHECK(read({variable}).warnings.empty());
+  }
+}
+
+TEST_CASE("route options that have probably lost or misplaced a protection are refused") {
+  for (const char* variable : {"SHOAL_ROUTE_OPTION=request_header=X-A: secret, alow=10.0.0.0/8",
+                               "SHOAL_ROUTE_OPTION=response_header=X-A: 1 atuh=staff",
+                               "SHOAL_ROUTE_OPTION=auth=staff,request_header=X-A: secret,a.test/health auth=off",
+                               "SHOAL_ROUTE_OPTION=response_header=X-A: 1; a.test allow=127.0.0.0/8"}) {
+    CAPTURE(variable);
+    const Read out = read({variable});
+    REQUIRE(out.problems.size() == 1);
+    CHECK(out.problems[0].text.find("inside") != std::string::npos);
+    CHECK(out.problems[0].text.find("secret") == std::string::npos);
   }
 }
 
