@@ -54,7 +54,8 @@ AuthVerdict judge_auth_probe(std::string_view name, const config::AuthServer& se
   const std::string fix = !server.backend.empty() ? "start a task for that backend, or read the log of its tasks"
                           : server.uses_tls       ? "start it, or correct its URL or ca_file in proxy.auth"
                                                   : "start it, or correct its URL in proxy.auth";
-  return {true, who + " does not answer, or is unavailable", fix};
+  const std::string dns_check = server.needs_dns ? "check that DNS resolves " + server.host + "; if it does, " : "";
+  return {true, who + " does not answer, or is unavailable", dns_check + fix};
 }
 
 }  // namespace shoal::proxy

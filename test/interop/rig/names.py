@@ -43,6 +43,19 @@ def network_with_names(scene):
     return Names(scene)
 
 
+def names_with(scene, servers, rest="", addresses=()):
+    """Gives the test its own network and an /etc/resolv.conf that lists `servers`, and runs a DNS server on them."""
+    own_network(addresses)
+    os.mkdir(scene.path("etc"))
+    own_tmpfs(scene.path("etc"))
+    conf = pathlib.Path(scene.path("etc/resolv.conf"))
+    conf.write_text("".join(f"nameserver {server}\n" for server in servers) + rest, encoding="ascii")
+    subprocess.run(["mount", "--bind", conf, "/etc/resolv.conf"], check=True)
+    # Unmount the tmpfs so that the test's directory can be deleted. The bind mount keeps the file available.
+    subprocess.run(["umount", scene.path("etc")], check=True)
+    return Names(scene)
+
+
 def own_hosts_file(scene):
     """Gives the test an /etc/hosts of its own as the only source of names, and returns that file."""
     own_network()

@@ -5,6 +5,7 @@
 
 #include "base/words.h"
 #include "proxy/auth_rules.h"
+#include "reactor/fs/file.h"
 #include "status/routes/route_options.h"
 
 namespace shoal::app {
@@ -18,11 +19,24 @@ constexpr Duration kAuthSlowAfter = 3s;
 constexpr Duration kAuthFailureCountsFor = 60s;
 constexpr std::size_t kAuthWaitingMax = 64;  // Further commands get the result of the last probe.
 constexpr std::size_t kAuthReplySizeMax = 4096;
+constexpr std::size_t kResolvConfSizeMax = std::size_t{1} << 20;
+
+/// Returns the name servers that HAProxy would take, or none if the file cannot be read or its file system hangs.
+/// HAProxy asks all of them at once, so their order does not matter.
+std::set<std::string> read_name_servers() {
+  const Result<std::string> text = reactor::read_file("/etc/resolv.conf", kResolvConfSizeMax);
+  std::set<std::string> servers;
+  for (std::string_view rest = text.ok() ? std::string_view(text.value()) : ""; !rest.empty();) {
+    std::string_view line = take_until(rest, '\n');
+    if (take_word(line) == "nameserver") servers.emplace(take_word(line));
+  }
+  return servers;
+}
 
 }  // namespace
 
 AuthWatch::AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log, const RouteService& route_service,
-                     const ProxyReloads& reloads)
+                     ProxyReloads& reloads)
     : loop_(loop),
       config_(config),
       log_(log),
@@ -37,17 +51,37 @@ AuthWatch::AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log
                        [this](const HaproxyRequest::Reply& reply) { on_last_failure(reply.text); }),
       timer_(loop, [this] { on_timer(); }),
       command_timer_(loop, [this] { release_commands(); }) {
+  follow_name_servers();
   timer_.at(loop_.now() + kAuthWatchInterval);
 }
 
 void AuthWatch::on_timer() {
   if (is_closed_) return;
+  follow_name_servers();
   if (!proxy::asks_auth_servers(config_.proxy.auth)) return servers_.clear();
   timer_.at(loop_.now() + kAuthWatchInterval);
   failure_request_.start();
   if (std::any_of(servers_.begin(), servers_.end(), [](const auto& one) { return one.second.verdict.is_down; })) {
     start_probes();
   }
+}
+
+void AuthWatch::follow_name_servers() {
+  if (!proxy::asks_auth_servers(config_.proxy.auth)) return name_servers_.reset();
+  std::set<std::string> present = read_name_servers();
+  if (!name_servers_) name_servers_ = present;
+  // While the file is being rewritten it may list no servers, and the old ones are better than none.
+  if (present.empty() || present == *name_servers_) return;
+  name_servers_ = std::move(present);
+  const config::AuthSchemes& schemes = config_.proxy.auth;
+  if (std::none_of(schemes.begin(), schemes.end(), [this](const auto& one) { return needs_dns(one.first); })) return;
+  log_.info("the name servers have changed, so HAProxy is reloaded");
+  reloads_.request_reload();
+}
+
+bool AuthWatch::needs_dns(const std::string& name) const {
+  const auto scheme = reloads_.inputs().auth.find(name);
+  return scheme != reloads_.inputs().auth.end() && scheme->second.server && scheme->second.server->needs_dns;
 }
 
 void AuthWatch::on_last_failure(const std::string& reply) {
@@ -93,6 +127,7 @@ void AuthWatch::start_probes() {
     Server& server = row.second;
     if (std::exchange(server.is_probed, true)) continue;
     server.settings = *scheme.server;
+    server.settings.needs_dns = needs_dns(name);
     server.probe_text = proxy::auth_probe_request(name, server.settings, route->second);
     server.probed_at = loop_.now();
     const HaproxyRequest::Options options = {.line = server.probe_text,

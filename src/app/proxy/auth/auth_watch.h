@@ -2,12 +2,16 @@
 //
 // A server may count a request without credentials as a failed login, so the servers are probed only for a reason: a
 // client's request has got 503, a command asks, or the last probe has failed.
+//
+// HAProxy reads /etc/resolv.conf only when it loads, so AuthWatch also has it reloaded when the name servers change.
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,7 +29,7 @@ class AuthWatch {
  public:
   /// All arguments must outlive this object.
   AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log, const RouteService& route_service,
-            const ProxyReloads& reloads);
+            ProxyReloads& reloads);
 
   /// Call this after SIGHUP has reloaded the settings.
   void on_hangup() { timer_.at(loop_.now()); }
@@ -53,6 +57,8 @@ class AuthWatch {
   };
 
   void on_timer();
+  void follow_name_servers();
+  [[nodiscard]] bool needs_dns(const std::string& name) const;
   void on_last_failure(const std::string& reply);
   void start_probes();
   void on_answer(const std::string& name, Server& server, const HaproxyRequest::Reply& reply);
@@ -62,13 +68,14 @@ class AuthWatch {
   const config::Config& config_;
   Log& log_;
   const RouteService& route_service_;
-  const ProxyReloads& reloads_;
+  ProxyReloads& reloads_;
   const config::RuntimeSocket auth_socket_;
   HaproxyRequest failure_request_;
   reactor::Timer timer_;
   reactor::Timer command_timer_;
   std::string last_failure_;  // This is HAProxy's last reply to proxy::kAuthFailureCommand.
   std::map<std::string, Server, std::less<>> servers_;
+  std::optional<std::set<std::string>> name_servers_;  // This is empty while proxy.auth has no server.
   Instant probed_at_ = Instant::min();
   std::vector<std::function<void()>> waiting_;
   bool is_closed_ = false;

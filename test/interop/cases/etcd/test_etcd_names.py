@@ -1,29 +1,16 @@
 """Tests resolving the host names of etcd and of gossip seeds when name servers are unresponsive, slow or gone. Each
 test has its own /etc/resolv.conf."""
-import os
 import pathlib
 import socket
 import subprocess
 
-from rig import Say, check, etcd, free_port, hold_true, own_network, own_tmpfs, test, wait_until
+from rig import Say, check, etcd, free_port, hold_true, test, wait_until
 from rig.etcd_members import task_of, wait_there
-from rig.names import Names, dns_server
+from rig.names import dns_server, names_with
 
 FIRST, SECOND, THIRD = "127.0.0.51", "127.0.0.52", "127.0.0.53"
 SILENT = {"drops": ["A", "AAAA", "SRV"]}
 HERE = {"A": ["127.0.0.1"]}
-
-
-def names_with(scene, servers, rest="", addresses=()):
-    own_network(addresses)
-    os.mkdir(scene.path("etc"))
-    own_tmpfs(scene.path("etc"))
-    conf = pathlib.Path(scene.path("etc/resolv.conf"))
-    conf.write_text("".join(f"nameserver {server}\n" for server in servers) + rest, encoding="ascii")
-    subprocess.run(["mount", "--bind", conf, "/etc/resolv.conf"], check=True)
-    # Unmount the tmpfs so that the test's directory can be deleted. The bind mount keeps the file available.
-    subprocess.run(["umount", scene.path("etc")], check=True)
-    return Names(scene)
 
 
 @test(seconds=60)

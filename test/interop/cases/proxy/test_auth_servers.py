@@ -1,10 +1,11 @@
 """Tests that shoal names an authentication server that fails."""
 import json
+import pathlib
 import subprocess
 
 from rig import SHOAL, check, free_port, hold_true, test, wait_until
 from rig.cli import doctor
-from rig.names import own_hosts_file
+from rig.names import names_with, own_hosts_file
 from rig.proxy.options import serving
 from rig.proxy.proxy import Proxy
 
@@ -76,3 +77,22 @@ def test_an_authentication_server_on_localhost_may_listen_in_either_family(scene
         for method in "GET", "POST":
             statuses = [proxy.client.get(host, GOOD, method).status for _ in range(10)]
             check(statuses == [200] * 10, f"{method} {host} gets {statuses}")
+
+
+@test(seconds=150)
+def test_an_authentication_server_is_looked_up_at_the_present_name_servers(scene):
+    old, new = "127.0.0.51", "127.0.0.52"
+    names, conf = names_with(scene, [old, new]), pathlib.Path("/etc/resolv.conf")
+    conf.write_text(f"nameserver {old}\n", encoding="ascii")
+    port = free_port()
+    proxy = Proxy(scene, more={"proxy.auth": {"sso": f"forward http://auth.corp.test:{port}/check"}})
+    serving(scene, proxy, "auth", "auth.test", listen=f"127.0.0.1:{port}")
+    serving(scene, proxy, "web", "app.test", options=["app.test auth=sso"])
+    finding, _ = doctor.wait_for(proxy, "auth=sso .* does not answer", 40)
+
+    names.set({old: {"drops": ["A", "AAAA"]}, "auth.corp.test": {"A": ["127.0.0.1"]}})
+    conf.write_text(f"nameserver {new}\n", encoding="ascii")
+    wait_until(lambda: proxy.client.get("app.test", GOOD).status == 200, 40, "the route to open", every=0.3)
+    check("DNS resolves auth.corp.test" in str(finding), finding)
+    conf.write_text("# This file is being rewritten.\n", encoding="ascii")
+    hold_true(lambda: proxy.log.count("the name servers have changed") == 1, 7, "no further reload", every=0.3)
