@@ -154,7 +154,10 @@ void OrderPlanner::prepare(std::int64_t now_ms, OrderBook& book) const {
   for (auto& [name, attempt] : book.attempts) {
     // A restart may have brought new credentials in the environment, which the hash of the settings does not cover.
     const Cause cause = attempt.failure.cause;
-    if (ends_all || is_general(cause) || cause == Cause::kDnsProvider) {
+    // The caller holds the lock, so an order without a result was interrupted. Only the first in a row is repeated at
+    // once, so that a proxy that keeps restarting still backs off.
+    const bool is_first_interruption = attempt.count == 1 && attempt.failure.text.empty();
+    if (ends_all || is_first_interruption || is_general(cause) || cause == Cause::kDnsProvider) {
       attempt.retry_at_ms = std::min(attempt.retry_at_ms, now_ms);
     }
   }

@@ -22,7 +22,9 @@ void judge_missing(const HostFacts& facts, const OrderReport::Name* order, const
   row.state = CertificateState::kMissing;
   row.fault = "the proxy has no certificate for this host";
   if (order != nullptr && order->needs_order && !order->is_running && order->order_at_ms > now_ms) {
-    row.fix = "wait until " + moment_text(order->order_at_ms) + ", when the limits on orders allow the next one";
+    row.fix = "wait until " + moment_text(order->order_at_ms) +
+              (order->awaits_unfinished ? ", when its unfinished order is repeated"
+                                        : ", when the limits on orders allow the next one");
   } else if (IpAddress::parse(facts.host) && facts.has_other_default && !(order != nullptr && order->needs_order)) {
     row.fault = "clients of an address get the default certificate, which does not name this one";
     row.fix = "if they verify the name, make a certificate with this address the default";

@@ -37,6 +37,8 @@ OrderReport report_orders(std::int64_t now_ms, const OrderPlanner& planner, cons
     order.needs_order = planner.needs_order(now_ms, holdings, book, name);
     order.is_requested = planner.is_requested(name);
     order.order_at_ms = planner.order_at_ms(now_ms, holdings, book, name);
+    order.awaits_unfinished =
+        attempt.count > 0 && attempt.failure.text.empty() && order.order_at_ms == attempt.retry_at_ms;
     if (order.needs_order || attempt.at_ms > now_ms - to_ms(kNeedlessFailureShown)) order.failure = attempt.failure;
     if (order.needs_order && !planner.general_failure().text.empty()) order.failure = planner.general_failure();
     if (order.needs_order && holdings.find(name) == nullptr) waiting.push_back(name);

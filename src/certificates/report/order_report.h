@@ -17,7 +17,8 @@ struct OrderReport {
   struct Name {
     bool needs_order = false;
     bool is_running = false;
-    bool is_requested = false;  // An operator has asked for a renewal, which has not begun yet.
+    bool awaits_unfinished = false;  // The name waits because its last order was interrupted, or runs in another proxy.
+    bool is_requested = false;       // An operator has asked for a renewal, which has not begun yet.
     // This is what keeps the name from its new certificate. A general failure may have been met with another name.
     OrderFailure failure{};
     std::int64_t order_at_ms = kNeverMs;  // This is kNeverMs if the name leaves its order to a wildcard.

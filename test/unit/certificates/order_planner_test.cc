@@ -92,7 +92,8 @@ TEST_CASE_FIXTURE(Orders, "A failed order waits 1, 4, 16 minutes and so on up to
   };
   for (const Duration time : {1min, 4min, 16min, 64min, 256min}) {
     fail();
-    CHECK(waits_about(time));
+    // Only the first interrupted order is repeated at once.
+    CHECK(waits_about(is_killed && time == 1min ? Duration{} : time));
   }
   for (int i = 0; i < 1100; ++i) {
     fail();

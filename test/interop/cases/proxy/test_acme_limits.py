@@ -1,8 +1,10 @@
 """Tests how a proxy shares out its orders, and that it waits when the authority tells it to."""
+import pathlib
 import signal
 import time
 
 from rig import check, hold_true, test, wait_until
+from rig.cli import doctor
 from rig.proxy.authorities import Pebble
 from rig.proxy.busy_authority import DIRECTORY, NEW_ORDER, BusyAuthority
 from rig.proxy.ordering import APP, ORDER_SECONDS, OrderingProxy, need_recent_programs
@@ -81,3 +83,26 @@ def test_retry_after_of_an_unavailable_authority_holds_all_orders(scene):
     check_wait_holds(proxy, authority, "server_error", 2 * HOUR)
     check(authority.refused == 1, f"the authority has got {authority.refused} requests")
     proxy.wait_certificate("other.example.com")
+
+
+@test(seconds=240)
+def test_an_interrupted_order_is_repeated_at_once_but_not_in_a_restart_loop(scene):
+    pebble = Pebble(scene)
+    proxy = OrderingProxy(scene, pebble, start=False)
+    calls, lego = pathlib.Path(scene.path("calls")), pathlib.Path(scene.path("hanging-lego"))
+    calls.touch()
+    calls.chmod(0o666)
+    lego.write_text(f"""#!/bin/sh
+case "$*" in *{APP}*) echo >>{calls}; exec sleep 200;; esac
+exec /usr/bin/lego "$@"
+""", encoding="ascii")
+    lego.chmod(0o755)
+    proxy.install_lego(lego)
+    proxy.start()
+    # The first retry after a failure would come after about a minute.
+    for count, seconds in (1, ORDER_SECONDS), (2, 35):
+        wait_until(lambda count=count: calls.stat().st_size == count, seconds, f"order {count}")
+        proxy.stop()
+        proxy.start()
+    doctor.wait_for(proxy, "when its unfinished order is repeated", 30)
+    hold_true(lambda: calls.stat().st_size == 2, RETRY_SECONDS, "no third order", every=0.2)
