@@ -17,17 +17,19 @@ constexpr std::size_t kCertificateFindingsMax = 32;
 }  // namespace
 
 void add_validity_finding(std::vector<admin::Finding>& out, const std::string& file, const Certificate& served,
-                          std::int64_t now_ms) {
+                          std::int64_t now_ms, bool is_own) {
   const bool is_valid = served.is_valid_at(now_ms);
   if (is_valid && now_ms < served.warn_at_ms()) return;
   const bool is_early = now_ms < served.not_before_ms;
   const std::string when = is_early ? " is not valid before " : is_valid ? " expires at " : " has expired at ";
+  const char* const renewal =
+      is_own ? "keep the file, because the proxy renews it; `shoal certificates` shows when, and why a try has failed"
+             : "renew it, or delete the file";
   out.push_back({file,
                  "the certificate for " + served.names.front() + when +
                      moment_text(is_early ? served.not_before_ms : served.not_after_ms),
                  is_valid ? "clients will refuse it" : "clients refuse it",
-                 is_early ? "check this host's clock" : "renew it, or delete the file",
-                 is_valid ? admin::kWarning : admin::kError});
+                 is_early ? "check this host's clock" : renewal, is_valid ? admin::kWarning : admin::kError});
 }
 
 void shorten_findings(std::vector<admin::Finding>& findings) {

@@ -12,9 +12,10 @@
 
 namespace shoal::certificates {
 
-/// Adds a finding if the certificate is not valid, or if its renewal is overdue.
+/// Adds a finding if the certificate is not valid, or if its renewal is overdue. `is_own` is true if the proxy
+/// renews the certificate itself.
 void add_validity_finding(std::vector<admin::Finding>& out, const std::string& file, const Certificate& served,
-                          std::int64_t now_ms);
+                          std::int64_t now_ms, bool is_own = false);
 
 /// Cuts a long list of findings down to its first errors and warnings, and says how many it has left out.
 void shorten_findings(std::vector<admin::Finding>& findings);

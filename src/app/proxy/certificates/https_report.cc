@@ -96,6 +96,13 @@ bool HttpsReport::is_retired(const CertificateStore::Source& source) const {
   return (is_ordered || is_local) && !used_copies_.contains(source.copy);
 }
 
+bool HttpsReport::is_renewed_by_proxy(const CertificateStore::Source& source) const {
+  if (source.file.starts_with(proxy::Files(config_.proxy.dir).local_certificates + "/")) return true;
+  // A source without a file is the proxy's copy of a certificate that was deleted.
+  return (source.file.empty() || source.file.starts_with(config_.acme.dir + "/")) &&
+         orders_.names.contains(parts_.store.served(source)->names.front());
+}
+
 void HttpsReport::find_trouble(std::vector<admin::Finding>& out) const {
   find_in_settings(out);
   std::vector<admin::Finding> found;
@@ -155,7 +162,8 @@ void HttpsReport::find_in_files(const std::vector<admin::CertificateRow>& rows,
     }
     if (served == nullptr || is_retired(source) || (told.contains(source.file) && !served->is_valid_at(now_ms_)))
       continue;
-    certificates::add_validity_finding(out, source.file.empty() ? source.copy : source.file, *served, now_ms_);
+    certificates::add_validity_finding(out, source.file.empty() ? source.copy : source.file, *served, now_ms_,
+                                       is_renewed_by_proxy(source));
   }
 }
 

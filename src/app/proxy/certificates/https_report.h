@@ -53,6 +53,7 @@ class HttpsReport {
   /// Returns true if the proxy has obtained the certificate by itself, for a host that has lost its route. Such a
   /// certificate is left to expire.
   [[nodiscard]] bool is_retired(const CertificateStore::Source& source) const;
+  [[nodiscard]] bool is_renewed_by_proxy(const CertificateStore::Source& source) const;
   void find_in_files(const std::vector<admin::CertificateRow>& rows, std::vector<admin::Finding>& out) const;
   void find_in_settings(std::vector<admin::Finding>& out) const;
 

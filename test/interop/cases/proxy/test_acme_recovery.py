@@ -141,6 +141,15 @@ def test_a_certificate_that_is_lost_while_the_proxy_runs_is_ordered_at_once(scen
     check(proxy.pebble.orders() == 6, "a certificate is ordered although it cannot be stored")
 
 
+@test(seconds=200)
+def test_doctor_does_not_advise_deleting_an_ordered_certificate_that_is_overdue(scene):
+    proxy = OrderingProxy(scene, Pebble(scene, valid_seconds=72))
+    proxy.wait_certificate()
+    proxy.pebble.stop()
+    finding, _ = doctor.wait_for(proxy, f"the certificate for {APP} expires at", 100)
+    check("the proxy renews it" in finding["fix"] and "delete" not in finding["fix"], finding)
+
+
 @test(seconds=300)
 def test_the_copies_serve_on_if_acme_dir_is_deleted_while_no_order_succeeds(scene):
     proxy = OrderingProxy(scene, Pebble(scene))
