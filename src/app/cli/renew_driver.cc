@@ -42,6 +42,9 @@ constexpr Duration kAbsentRotationWait = 5s;
 constexpr Duration kSpareSlotWait = 2min;
 // The command counts requests for this long to find the busy tasks. A shorter time would miss some on a quiet site.
 constexpr Duration kBusyTasksLook = 1s;
+// After a failure, the untested workers are watched for this long, because the clients of the rejected worker may move
+// to them.
+constexpr Duration kUntestedWatch = 8s;
 // The timeout for journalctl is short, because its output only adds detail to an error message.
 constexpr Duration kJournalWait = 3s;
 
@@ -381,14 +384,62 @@ std::vector<cli::TaskRenewal*> in_order_of_renewal(Client& client, std::vector<c
                              cli::TaskTable((later.ok() ? later : earlier).value()));
 }
 
+void fail_after_renewal(cli::TaskRenewal& task, const std::string& what) {
+  task.result = RenewResult::kFailed;
+  task.has_failed_since = true;
+  task.report = {RenewState::kFailed, "after its renewal, it " + what};
+}
+
 /// Turns the result of a task that went wrong after its renewal into a failure.
 void blame_renewed_task(const cli::Casualty& casualty, std::vector<cli::TaskRenewal>& tasks) {
   for (cli::TaskRenewal& task : tasks) {
-    if (task.name != casualty.task || task.result != RenewResult::kRenewed) continue;
-    task.result = RenewResult::kFailed;
-    task.has_failed_since = true;
-    task.report = {RenewState::kFailed, "after its renewal, it " + casualty.what};
+    if (task.name == casualty.task && task.result == RenewResult::kRenewed) fail_after_renewal(task, casualty.what);
   }
+}
+
+/// Does what `shoal maint` does, and adds the outcome to the task's report.
+void put_into_maintenance(Client& client, cli::TaskRenewal& task) {
+  if (!task.has_failed_since) fail_after_renewal(task, "fails most of its requests");
+  const Result<std::string> done =
+      client.call(request::kSteer, to_json(admin::SteerRequest{task.name, "maint", false}));
+  if (done.ok()) {
+    task.report.reason += "; this command has put it into maintenance, so that its clients move to other tasks";
+    task.report.fix = "once it has a working program, put it back with `shoal ready " + task.name + "`";
+  } else {
+    task.report.reason += "; this command could not put it into maintenance: " + done.error().message;
+    task.report.fix = "move its clients to other tasks with `shoal maint " + task.name + "`";
+  }
+}
+
+/// After a failed renewal, takes those of the `untested` tasks out of rotation that fail most of their requests. Their
+/// old workers are gone. A sidecar cannot be relied on to eject them: if sticky clients leave the healthy tasks idle,
+/// it has nothing to compare them with.
+void take_out_failing(Client& client, const RenewWatch& watch, std::vector<cli::TaskRenewal*> untested,
+                      const std::vector<cli::TaskRenewal>& tasks) {
+  const auto has_failed = [](const cli::TaskRenewal& task) { return task.result == RenewResult::kFailed; };
+  if (untested.empty() || std::none_of(tasks.begin(), tasks.end(), has_failed)) return;
+  std::set<std::string> unfit;
+  for (const cli::TaskRenewal* task : untested) unfit.insert(task->name);
+  for (const cli::TaskRenewal& task : tasks) {
+    if (has_failed(task) && !task.report.old_worker_serves) unfit.insert(task.name);
+  }
+  Client member = client.at(client.socket().empty() ? untested[0]->socket : client.socket());
+  const std::optional<cli::Casualty>& casualty = watch.casualty();
+  static_cast<void>(client.poll({kUntestedWatch, kRenewPollMost, kRenewPollMost}, [&] {
+    const Result<cli::ClusterSnapshot> cluster = member.fresh_cluster();
+    if (!cluster.ok()) return false;
+    const cli::TaskTable table(cluster.value());
+    std::erase_if(untested, [&](cli::TaskRenewal* task) {
+      const bool is_casualty = casualty && casualty->task == task->name;
+      if (is_casualty && casualty->kind != cli::Casualty::Kind::kFailsRequests) return true;
+      if (!is_casualty && !cli::fails_most_requests(table.row(task->name))) return false;
+      if (!cli::can_others_take_over(table, task->name, unfit)) return false;
+      Client direct = client.at(task->socket);
+      put_into_maintenance(direct, *task);
+      return true;
+    });
+    return untested.empty();
+  }));
 }
 
 }  // namespace
@@ -419,13 +470,16 @@ cli::Outcome run_renew(Client& client, const RenewRun& run, std::vector<cli::Tas
   const auto is_untouched = [](const cli::TaskRenewal& task) { return task.result == RenewResult::kUntouched; };
   std::span<const cli::TaskRenewal> unannounced = tasks;
   if (!should_continue) return cli::tell_renewals(tasks, client.format);
+  std::vector<cli::TaskRenewal*> untested;
   for (cli::TaskRenewal* const task : in_order_of_renewal(client, tasks)) {
     OneRenewal renewal(client_of(*task), run, watch, *task);
     renewal.renew(std::exchange(unannounced, {}));
+    if (task->result == RenewResult::kRenewed && task->report.is_untested) untested.push_back(task);
     if (std::any_of(tasks.begin(), tasks.end(), is_untouched)) renewal.await_warm_up();
     if (!task->went_well() || watch.casualty()) break;
   }
   if (watch.casualty()) blame_renewed_task(*watch.casualty(), tasks);
+  take_out_failing(client, watch, std::move(untested), tasks);
   return cli::tell_renewals(tasks, client.format);
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cli/control_text.h"
+#include "cli/judge/request_tally.h"
 
 namespace shoal::cli {
 namespace {
@@ -68,6 +69,31 @@ bool is_slot_coming_free(const ServerAtSidecar& full) {
     return other.pool == full.server->pool && !other.by_hand &&
            (has_no_task || other.state == admin::ServerState::kDraining || other.state == admin::ServerState::kGone);
   });
+}
+
+bool fails_most_requests(const TaskRow& task) {
+  RequestTally tally;
+  for (const ServerAtSidecar& each : task.servers) {
+    if (each.server->traffic && each.server->state != admin::ServerState::kGone)
+      tally += RequestTally::of(*each.server->traffic);
+  }
+  return tally.fails_most(0, 1);
+}
+
+bool can_others_take_over(const TaskTable& table, const std::string& task, const std::set<std::string>& unfit) {
+  const auto has_relief = [&](const ServerAtSidecar& own) {
+    for (const auto& [name, row] : table.rows()) {
+      if (name == task || unfit.contains(name)) continue;
+      for (const auto& [sidecar, server] : row.servers) {
+        const bool can_serve = server->state == admin::ServerState::kServing ||
+                               (server->state == admin::ServerState::kStandby && server->backup > 0);
+        if (can_serve && sidecar == own.sidecar && server->pool == own.server->pool) return true;
+      }
+    }
+    return own.server->state == admin::ServerState::kGone;
+  };
+  const std::vector<ServerAtSidecar>& servers = table.row(task).servers;
+  return !servers.empty() && std::all_of(servers.begin(), servers.end(), has_relief);
 }
 
 RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,

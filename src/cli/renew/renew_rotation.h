@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 
@@ -29,6 +30,12 @@ struct RenewedRotation {
 [[nodiscard]] const ServerAtSidecar* server_without_spare_slot(const TaskRow& task);
 /// Returns true if another server of that backend is about to give up its slot, such as that of a replaced worker.
 [[nodiscard]] bool is_slot_coming_free(const ServerAtSidecar& full);
+
+/// Returns true if the task's servers have failed most of their requests in the last 10 to 20 s.
+[[nodiscard]] bool fails_most_requests(const TaskRow& task);
+/// Returns true if, wherever `task` has a server, a task that is not in `unfit` serves or is an idle backup.
+[[nodiscard]] bool can_others_take_over(const TaskTable& table, const std::string& task,
+                                        const std::set<std::string>& unfit);
 
 /// Compares the cluster's state `before` the renewal with its state `now`. `ports` lists the new worker's ports.
 [[nodiscard]] RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint32_t> ports,

@@ -1,49 +1,18 @@
 """Tests that a deployment stops the old tasks only after requests have shown that the new version works."""
-import contextlib
-import http.client
 import os
 import pathlib
-import threading
 
 from rig import POOL, PROGRAMS, PYTHON, check, hold_true, http_get, test, wait_until
 from rig.cli.commands import ask, end, run
 from rig.clients import Traffic
 from rig.shares.deployments import background, behind_a_proxy, runs
+from rig.sticky_client import StickyClient
 
 
 def start_serving(service, name="old", version="v1", mode="", more=None):
     task = service.task(name, version, mode, more).start()
     run(service.sidecar, f"wait --backend {POOL} --serving 1 --timeout 40s")
     return task
-
-
-class StickyClient:
-    """Sends 20 requests a second during a `with` block, each with the latest cookie that it has got."""
-
-    def __init__(self, port):
-        self._port, self._cookie, self._stop = port, "", threading.Event()
-        self._thread = threading.Thread(target=self._run)
-        self.last = None  # This is the status and the worker's name from the latest response.
-
-    def _run(self):
-        while not self._stop.wait(0.05):
-            with contextlib.suppress(OSError, http.client.HTTPException), \
-                    contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._port, timeout=5)) as client:
-                client.request("GET", "/", headers={"Host": "test", "Cookie": self._cookie})
-                answer = client.getresponse()
-                self._cookie = answer.getheader("set-cookie", "").partition(";")[0] or self._cookie
-                self.last = answer.status, answer.getheader("x-worker")
-
-    def wait_for(self, worker):
-        wait_until(lambda: self.last == (200, worker), 10, f"an answer from {worker}")
-
-    def __enter__(self):
-        self._thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self._stop.set()
-        self._thread.join()
 
 
 def sticky_service(scene):

@@ -10,6 +10,7 @@ from rig.cli.commands import begin, end, run
 from rig.probation import SHORT, Site, await_probation, reload
 from rig.proxy.application import ON_PORT, Application
 from rig.proxy.proxy import Proxy
+from rig.sticky_client import StickyClient
 from rig.trust.cluster import TokenProxy
 
 
@@ -143,6 +144,22 @@ def test_a_task_that_dies_after_its_probation_stops_the_command_and_undoes_the_n
     end(command, 1, ["a: after its renewal, it has", "b: its renewal was undone", "renewed: none"])
     pathlib.Path(scene.path("crash")).touch()
     site.expect("b v1", "c v1")
+
+
+@test(seconds=120)
+def test_an_untested_task_that_fails_its_sticky_clients_is_put_into_maintenance(scene):
+    site = Site(scene, "a", {**SHORT, "task": {"route": ["test"], "route_option": ["sticky=true"]}})
+    site.proxy.wait_serving(site.task("b", {"worker": {"probation": "30s"}}).start())
+    site.install("v2", status=500)
+    command = begin(site.proxy, "renew", "--backend", POOL)
+    await_probation(command, "b")
+    with StickyClient(site.proxy.http_port, first="a v2") as client:
+        end(command, 1, ["has put it into maintenance", "`shoal ready a`"])
+        client.wait_for("b v1")
+    site.install("v3")
+    run(site.proxy, "renew a")
+    run(site.proxy, "ready a")
+    site.expect("a v3", "b v1")
 
 
 @test(seconds=90)
