@@ -25,7 +25,7 @@ std::string no_answer(const haproxy::RuntimeSession& session) {
   return "HAProxy does not answer: " + std::string(session.down_text());
 }
 
-admin::Finding finding_of(const ListedServer& server, admin::Severity severity) {
+admin::Finding finding_of(const ListedServer& server, admin::Severity severity, bool ejects) {
   admin::Finding out{server.node.empty() ? server.server : server.node,
                      server.reason,
                      "it gets no requests from the backend " + server.pool,
@@ -36,8 +36,11 @@ admin::Finding finding_of(const ListedServer& server, admin::Severity severity) 
   if (server.status.reason == ReasonCode::kBadTraffic) {
     if (server.proxies_in_rotation > 0) out.matters = "requests to the backend " + server.pool + " fail or wait";
     out.fix = "check the worker's log, and whether the worker is hung or stopped";
-    if (server.state != admin::ServerState::kEjected)
-      out.fix += "; haproxy.eject takes such a server out if its peers do better";
+    if (server.state != admin::ServerState::kEjected) {
+      out.fix += ejects
+                     ? "; it is ejected only if other tasks get requests and do better, but `shoal maint` takes it out"
+                     : "; haproxy.eject takes such a server out if its peers do better";
+    }
     if (server.is_slow) out.fix = "check the load of its worker and host; haproxy.eject_slow takes such a server out";
   } else if (server.state == admin::ServerState::kHeld && server.status.is_unready) {
     out.matters = "its requests go to a worker that fails its health check";
@@ -182,7 +185,7 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
   for (const ListedServer& server : list_servers(core, now, nullptr)) {
     if (server.state != admin::ServerState::kGone) ++tasks;
     if (!server.status.severity) continue;
-    const admin::Finding finding = finding_of(server, *server.status.severity);
+    const admin::Finding finding = finding_of(server, *server.status.severity, core.options().eject.is_on(server.pool));
     if (++(finding.intended ? intended : faults) <= kServersMost) out.push_back(finding);
   }
   if (tasks == 0) out.push_back(no_server_finding(core));

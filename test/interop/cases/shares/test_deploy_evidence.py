@@ -126,3 +126,11 @@ def test_evidence_a_version_that_begins_to_fail_late_in_the_probation_is_rejecte
         end(command, 1, ["switching back"])
     check(runs(old), "the old task was stopped")
     service.check_serves("old")
+
+
+@test(seconds=60)
+def test_evidence_a_proxy_does_not_advise_the_ejection_that_it_already_has(scene):
+    service = behind_a_proxy(scene)
+    start_serving(service, mode="status=500")
+    with Traffic(service.port, rate=20, seconds=60):
+        wait_until(lambda: "it is ejected only if" in str(service.sidecar.get("/v1/findings")), 30, "the advice")
