@@ -21,7 +21,7 @@ std::vector<std::string> OldTasks::choose(const DeployTasks& tasks) {
     const auto needed = std::find_if(task.backends.begin(), task.backends.end(),
                                      [&taken_over](const std::string& name) { return !taken_over.contains(name); });
     if (task.is_backup) {
-      notes.push_back(task.name + " keeps running, because it is a backup");
+      notes.push_back(task.name + " keeps running, because it is a backup; any sticky clients that it has stay on it");
     } else if (needed != task.backends.end()) {
       notes.push_back(task.name + " keeps running, because no new task serves its other backend " + *needed);
     } else if (versions_.contains(task.version)) {

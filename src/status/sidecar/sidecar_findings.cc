@@ -57,6 +57,25 @@ admin::Finding finding_of(const ListedServer& server, admin::Severity severity, 
   return out;
 }
 
+/// Returns true if a backup gets requests although other servers serve. HAProxy honours a backup's cookie too.
+bool keeps_sticky_clients(const sidecar::Core& core, const ListedServer& server) {
+  if (server.backup == 0 || server.state != admin::ServerState::kStandby) return false;
+  if (!server.traffic || server.traffic->requests == 0) return false;
+  for (std::size_t i = 0; i < core.proxies(); ++i) {
+    if (core.proxy_up(i) && core.instance(i).backends().adds_in_drain(server.pool)) return true;
+  }
+  return false;
+}
+
+admin::Finding bound_backup_finding(const ListedServer& server) {
+  return {server.node.empty() ? server.server : server.node,
+          "this backup is not needed, but has had requests in the last 20 s",
+          "sticky clients that it has served stay on it, even after a deployment",
+          "to move them, take it out with `shoal maint`, and run `shoal ready` once they have sent a request",
+          admin::kWarning,
+          server.pool};
+}
+
 void find_wrongly_failed(const sidecar::Registry& registry, Instant now, std::vector<admin::Finding>& out) {
   // False failure reports are intermittent, so the finding stays visible for this long after the last report.
   constexpr Duration kShownFor = 5min;
@@ -184,6 +203,7 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
   std::size_t tasks = find_unreachable(core.registry(), now, out), faults = 0, intended = 0;
   for (const ListedServer& server : list_servers(core, now, nullptr)) {
     if (server.state != admin::ServerState::kGone) ++tasks;
+    if (keeps_sticky_clients(core, server) && ++faults <= kServersMost) out.push_back(bound_backup_finding(server));
     if (!server.status.severity) continue;
     const admin::Finding finding = finding_of(server, *server.status.severity, core.options().eject.is_on(server.pool));
     if (++(finding.intended ? intended : faults) <= kServersMost) out.push_back(finding);

@@ -128,6 +128,23 @@ def test_evidence_a_version_that_begins_to_fail_late_in_the_probation_is_rejecte
     service.check_serves("old")
 
 
+@test(seconds=120)
+def test_evidence_sticky_clients_that_stay_on_a_backup_are_reported(scene):
+    service, _ = sticky_service(scene)
+    service.task("spare", "v1", more={"task": {"backup": True}}).start()
+    run(service.sidecar, f"wait --backend {POOL} --serving 2 --timeout 40s")
+    with StickyClient(service.port) as client:
+        run(service.sidecar, "maint old")
+        client.wait_for("spare")
+        run(service.sidecar, "ready old --wait")
+        wait_until(lambda: "this backup is not needed" in str(service.sidecar.get("/v1/findings")), 30, "the finding")
+        with Traffic(service.port, rate=20, seconds=60):
+            service.deploy("version=v2 --probation 2s", background(service.task("new", "v2")),
+                           says=["any sticky clients that it has stay on it"])
+        run(service.sidecar, "maint spare")
+        client.wait_for("new")
+
+
 @test(seconds=60)
 def test_evidence_a_proxy_does_not_advise_the_ejection_that_it_already_has(scene):
     service = behind_a_proxy(scene)
