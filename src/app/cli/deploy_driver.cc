@@ -251,7 +251,7 @@ class DeployDriver {
     stop_tasks_through(client_, std::move(members), goal, out);
     has_stopped_member_ = goal.ends_with_asked_task;
     if (!unreachable.empty()) {
-      tell({"note", "tasks that only etcd knows cannot be stopped from here, and stand by until you stop them: " +
+      tell({"note", "tasks that only etcd knows cannot be stopped from here; stop them yourself if they still run: " +
                         cli::first_few_text(unreachable)});
     }
     if (goal.names.empty()) return out;
