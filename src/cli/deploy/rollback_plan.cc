@@ -1,5 +1,6 @@
 #include "cli/deploy/rollback_plan.h"
 
+#include <algorithm>
 #include <set>
 
 #include "cli/share/share_answer.h"
@@ -16,6 +17,11 @@ const share::Share* share_to_roll_back(const share::Rule& rule) {
   return newest;
 }
 
+bool has_served_before(const share::RuleMemory& memory, const share::Share& bad, const DeployTask& task) {
+  const share::VersionId id = share::version_id(bad.tag.view(), task.version);
+  return memory.previous != 0 ? id == memory.previous : !memory.is_new(id);
+}
+
 /// Returns the versions that a rollback of the version `bad` can return to. They served before `bad` did, and still
 /// have a healthy task. An empty string stands for the tasks without a version tag.
 std::set<std::string> previous_versions(const DeploySnapshot& snapshot, const std::string& backend,
@@ -26,13 +32,29 @@ std::set<std::string> previous_versions(const DeploySnapshot& snapshot, const st
     if (!task.is_old() || !task.is_healthy) continue;
     share::Share named = bad;
     named.value.assign_cut(task.version);
-    const share::VersionId id = share::version_id(bad.tag.view(), task.version);
-    const bool has_served = memory.previous != 0 ? id == memory.previous : !memory.is_new(id);
+    const bool has_served = has_served_before(memory, bad, task);
     if (bad.amount < share::kWhole ? task.has_share : has_served && rule.find(named) == nullptr) {
       versions.insert(task.version);
     }
   }
   return versions;
+}
+
+/// Returns the tasks of the previous version that an operator keeps out of rotation.
+std::vector<std::string> previous_tasks_kept_out(const DeploySnapshot& snapshot, const std::string& backend,
+                                                 const share::Share& bad, const share::RuleMemory& memory) {
+  const TaskTable table(snapshot.cluster);
+  const auto is_kept_out = [&backend](const ServerAtSidecar& each) {
+    return each.server->pool == backend && each.server->by_hand;
+  };
+  std::vector<std::string> names;
+  for (const DeployTask& task : deploy_tasks(snapshot, backend, bad)) {
+    const bool is_previous = bad.amount < share::kWhole || has_served_before(memory, bad, task);
+    const std::vector<ServerAtSidecar>& servers = table.row(task.name).servers;
+    if (task.is_old() && is_previous && std::any_of(servers.begin(), servers.end(), is_kept_out))
+      names.push_back(task.name);
+  }
+  return names;
 }
 
 }  // namespace
@@ -56,6 +78,11 @@ Result<share::Rule> plan_rollback(const DeploySnapshot& snapshot, const std::str
     for (const share::Share& each : rule.shares) {
       const bool is_previous = share::version_id(each.tag.view(), each.value.view()) == memory.previous;
       if (is_previous && each.amount == 0) return rolled_back_already(each);
+    }
+    if (const auto names = previous_tasks_kept_out(snapshot, backend, *bad, memory); !names.empty()) {
+      return Error{1, "the version before " + share::tag_text(*bad) +
+                          " has no healthy task, because an operator keeps " + first_few_text(names) +
+                          " out of rotation; run `shoal ready " + names[0] + "` first"};
     }
     return Error{1, "the version before " + share::tag_text(*bad) + " has no healthy task; start it with " + deploy +
                         " -- COMMAND`. A deployment with --keep-old leaves the previous version running"};

@@ -24,6 +24,9 @@ def test_deploy_resumes_after_ctrl_c_rolls_back_to_untagged_tasks_and_stops_them
 
     service.deploy("version=v2 --keep-old", ["false"], says=["the command is not run"])
     service.check_serves("new")
+    run(service.sidecar, "maint old --wait")
+    service.deploy("--rollback", code=1, says=["`shoal ready old`"])
+    run(service.sidecar, "ready old --wait")
     service.deploy("--rollback")
     service.deploy("--rollback", code=1, says=["rolled back already"])
     service.check_serves("old")
