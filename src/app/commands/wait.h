@@ -1,8 +1,10 @@
 // `shoal wait` waits until tasks serve, or are gone, in every HAProxy.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +15,7 @@
 #include "base/json.h"
 #include "cli/command.h"
 #include "cli/flag_values.h"
+#include "config/exit_codes.h"
 
 namespace shoal::app::wait_command {
 
@@ -56,8 +59,24 @@ inline std::string check_goal(const cli::Invocation& /*invocation*/, Options& op
   return {};
 }
 
+/// Works like Client::connect(), but gives shoals that were started together more time to form one cluster.
+inline std::optional<cli::Outcome> connect_patiently(Client& client, Duration timeout) {
+  constexpr Duration kClusterFormsWithin = 15s;
+  const Duration limit = timeout > Duration{} ? std::min(timeout, kClusterFormsWithin) : kClusterFormsWithin;
+  std::optional<cli::Outcome> failure;
+  static_cast<void>(client.poll({limit, 200ms, 200ms}, [&] {
+    failure = client.connect();
+    return !failure || failure->exit_code != config::kExitUsage;
+  }));
+  return failure;
+}
+
 inline cli::Outcome ask(const Options& options, Client& client) {
-  if (auto failure = client.connect()) return *failure;
+  const Instant began_at = client.host.now();
+  if (auto failure = connect_patiently(client, options.timeout)) return *failure;
+  // The time that connecting took counts towards --timeout, in whole seconds.
+  const Duration spent = std::chrono::floor<std::chrono::seconds>(client.host.now() - began_at);
+  const Duration left = options.timeout > Duration{} ? std::max<Duration>(options.timeout - spent, 1ms) : Duration{};
   const cli::WaitGoal goal{options.gone ? cli::WaitGoal::Kind::kGone : cli::WaitGoal::Kind::kServing,
                            options.serving,
                            options.backend,
@@ -67,7 +86,7 @@ inline cli::Outcome ask(const Options& options, Client& client) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  wait_for_goal(client, options.timeout, goal, json, out);
+  wait_for_goal(client, left, goal, json, out);
   json.end_object();
   if (client.format.json) out.out = text + "\n";
   return out;

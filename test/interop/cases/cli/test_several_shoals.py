@@ -4,9 +4,10 @@ A cluster-wide command may use any of them, provided that they all belong to one
 import json
 import re
 import signal
+import subprocess
 
-from rig import SHOAL, check, own_run_directory, test, wait_until
-from rig.cli.commands import at_the_default_place, said
+from rig import SHOAL, check, hold_true, own_run_directory, test, wait_until
+from rig.cli.commands import at_the_default_place, end, said
 
 
 @test(seconds=60)
@@ -63,3 +64,18 @@ def test_status_shows_every_shoal_of_the_host_although_one_hangs(scene):
     watch.log.wait_for(re.escape(shown["a"]) + ": no answer", 20)
     hung.signal(signal.SIGCONT)
     watch.log.wait_for("node +a,", 20)
+
+
+@test(seconds=60)
+def test_wait_gives_the_shoals_of_a_host_time_to_form_one_cluster(scene):
+    own_run_directory()
+    haproxy = scene.haproxy()
+    sidecar = at_the_default_place(scene.sidecar(haproxy, start=False))
+    at_the_default_place(scene.task(sidecar, "a", start=False))
+    late = at_the_default_place(scene.member("late", start=False))
+    wait_until(lambda: "not all in one cluster" in said("members")[2], 20, "two clusters")
+    command = subprocess.Popen([SHOAL, "wait", "--serving", "1"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                               text=True)
+    hold_true(lambda: command.poll() is None, 4, "the command waits")
+    late.signal(signal.SIGTERM)
+    end(command)
