@@ -14,6 +14,7 @@
 #include "config/text.h"
 #include "config/values.h"
 #include "haproxy/config/config_template.h"
+#include "haproxy/config/grace_line.h"
 #include "route/claims.h"
 
 namespace shoal::config {
@@ -51,6 +52,15 @@ void warn_of_parameters(const Routes& routes, NameOf name_of, const char* key, L
     return loaded.warn(key, in_quotes(route) +
                                 " matches only that very text, because routes have no parameters; write " +
                                 route.substr(0, route.find("/:")) + ", which covers all paths below it");
+  }
+}
+
+void warn_of_grace(Loaded& loaded) {
+  for (const auto& [place, lines] : loaded.config.proxy.lines) {
+    if ((place != "global" && place != "sections") || !haproxy::has_grace_line(lines)) continue;
+    const std::string key = std::string(kLinesKeyPrefix).append(place);
+    loaded.warnings.push_back(
+        {{}, key, key + ": the line `grace` is left out, because requests would fail at each reload; remove it"});
   }
 }
 
@@ -252,6 +262,7 @@ void settle_proxy(const Sources& sources, Loaded& loaded) {
   fill_proxy_defaults(sources, loaded);
   check_https(loaded);
   check_fixed_routes(loaded);
+  warn_of_grace(loaded);
   if (config.proxy.expects_proxy_protocol && config.proxy.trusted.empty() && loaded.errors.empty()) {
     loaded.refuse("proxy.proxy_protocol", "needs proxy.trusted; list the load balancer's addresses there");
   }

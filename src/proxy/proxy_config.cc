@@ -10,6 +10,7 @@
 #include "haproxy/advice/request_rules.h"
 #include "haproxy/advice/retry_guard.h"
 #include "haproxy/advice/shipped_rules.h"
+#include "haproxy/config/grace_line.h"
 #include "haproxy/words.h"
 #include "proxy/auth_rules.h"
 #include "proxy/closed_backends.h"
@@ -128,6 +129,17 @@ std::string_view global_value(const Lines& lines, std::string_view keyword) {
   return value;
 }
 
+/// Turns each `grace` line into a comment. This happens here, because the saved last good lines may have one too.
+std::string without_grace(std::string_view lines) {
+  std::string out;
+  while (!lines.empty()) {
+    const std::string_view line = take_until(lines, '\n');
+    if (haproxy::has_grace_line(line)) out += "# Left out, because it breaks the hand-over: ";
+    out.append(line).append(lines.empty() ? "" : "\n");
+  }
+  return out;
+}
+
 std::uint64_t own_buffer_bytes(const ConfigOptions& options) {
   return asks_auth_servers(options.inputs.auth) ? 77824 : 69632;
 }
@@ -148,7 +160,7 @@ class ConfigText : private ConfigLines {
     const bool has_own_log = has_keyword(lines_for(lines_, "frontend"), "log log-format no capture");
     if (options_.has_lua) write_detours(options_, {has_own_log, shares_lua_}, *this);
     if (const std::string_view sections = lines_for(lines_, "sections"); !sections.empty()) {
-      section({"# proxy.lines.sections\n", sections});
+      section({"# proxy.lines.sections\n", without_grace(sections)});
     }
     Backends written = own_sections(lines_, "backend");
     written.merge(own_sections(lines_, "listen"));
@@ -216,7 +228,7 @@ class ConfigText : private ConfigLines {
     }
     line({haproxy::kSteeringLine, " int(0)"});
     if (!options_.is_for_editing) line({lines_mark_line(lines_)});
-    user_lines(lines_for(lines_, "global"));
+    user_lines(without_grace(lines_for(lines_, "global")));
   }
 
   /// A request's body may fill the buffer up to the reserve tune.maxrewrite, so the headers that the proxy adds must

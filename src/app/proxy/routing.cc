@@ -8,6 +8,7 @@
 #include "app/proxy/haproxy/proxy_files.h"
 #include "base/words.h"
 #include "certificates/acme/challenge_request.h"
+#include "haproxy/config/grace_line.h"
 #include "haproxy/words.h"
 #include "reactor/system.h"
 #include "status/routes/disjoint_allow_finding.h"
@@ -323,6 +324,11 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   admin::RouteList all = route_service_->list();
   if (auth_ != nullptr) auth_->amend(all);
   status::add_route_findings(all, proxy::own_sections(config_.proxy.lines, "backend"), out);
+  for (const auto& [place, lines] : config_.proxy.lines) {
+    if ((place != "global" && place != "sections") || !haproxy::has_grace_line(lines)) continue;
+    out.push_back({"proxy.lines." + place, "the line `grace` is left out, because requests would fail at each reload",
+                   "the proxy closes its ports as soon as it stops", "remove the line"});
+  }
   status::add_exemption_findings(router_, out);
   status::add_bypass_findings(all, router_, out);
   status::add_loop_findings(router_, out);

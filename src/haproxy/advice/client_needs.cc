@@ -132,6 +132,7 @@ std::string ClientNeed::reason() const {
     case Cause::kComputedServer: return "a computed `use-server` can choose the hand-over's server";
     case Cause::kConnectionSlots: return "`connslots` also counts the hand-over's server";
     case Cause::kServerInResponse: return concat({"`", keyword, "` would see the hand-over's server as the worker"});
+    case Cause::kGrace: return "`grace` in `global` makes a stopping process accept the requests that it hands over";
     case Cause::kConnection: break;
   }
   return concat({"`", keyword, "` needs the client's own connection"});
@@ -142,6 +143,7 @@ std::string ClientNeed::remedy() const {
     case Cause::kComputedServer: return "begin the computed name with a constant, as in `use-server web-%[urlp(id)]`";
     case Cause::kConnectionSlots: return "use `be_conn_free` or `queue` in place of `connslots`";
     case Cause::kServerInResponse: return "let the worker name itself in its response";
+    case Cause::kGrace: return "remove `grace`";
     case Cause::kConnection: break;
   }
   return concat({"let `", keyword, "` read only the request and its addresses",
@@ -175,6 +177,10 @@ ClientNeed ClientNeeds::of(const ReviewedBackend& backend) const {
 }
 
 ClientNeed ClientNeeds::against_server(const ReviewedBackend& backend) const {
+  // HAProxy treats `grace 0` as no grace. A time that we cannot resolve may be any.
+  if (const ConfigLine* const grace = review_.config.find_global("grace");
+      grace != nullptr && (!grace->is_certain || milliseconds_of(grace->word(1)) > 0))
+    return {ClientNeed::Kind::kCorrectness, "grace", ClientNeed::Cause::kGrace};
   std::vector<std::string_view> names;
   for (const ServerLine& server : backend.servers) {
     if (server.kind == ServerLine::Kind::kHandOver) names.push_back(server.line->word(1));

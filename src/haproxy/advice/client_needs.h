@@ -27,6 +27,7 @@ struct ClientNeed {
     kComputedServer,    // A `use-server` computes a name, which may be that of the hand-over's server.
     kConnectionSlots,   // A rule reads `connslots`, which includes the hand-over's server.
     kServerInResponse,  // A response rule reads the server's name or address, and would get the hand-over's.
+    kGrace,             // The global `grace` makes the old process accept the requests that it hands over.
   };
   Kind kind = Kind::kNone;
   std::string keyword;

@@ -50,6 +50,8 @@ constexpr AdviceText kChosenInVain = {Severity::kWarning, kDisturbsRule, "a requ
                                       "%2"};
 constexpr AdviceText kCountedAsWorker = {Severity::kError, kDisturbsRule,
                                          "the rule gets a wrong number, usually -1, for every request"};
+constexpr AdviceText kLoopsInGrace = {Severity::kError, kDisturbsRule,
+                                      "at a reload or a stop, requests loop through the hand-over and fail"};
 constexpr AdviceText kOpenToClients = {
     Severity::kError, "the frontend %0 routes by the header Shoal-Backend and has the `bind` %1",
     "a client that connects there can choose any backend", "keep one `bind` there, on a UNIX socket or 127.0.0.1"};
@@ -163,7 +165,7 @@ class HandOverReview {
   }
 
  private:
-  /// Reports the operator's rules that treat the hand-over's server as a worker.
+  /// Reports the operator's rules that treat the hand-over's server as a worker, and the global `grace`.
   void check_rules(const ReviewedBackend& backend, const ServerLine& server) {
     const ClientNeed need = client_needs_.against_server(backend);
     if (need.kind == ClientNeed::Kind::kNone) return;
@@ -172,7 +174,8 @@ class HandOverReview {
       report(kChosenInVain, backend, server, {need.reason(), need.remedy()});
       return;
     }
-    Fix fix = report(is_chosen ? kChosenByClients : kCountedAsWorker, backend, server, {need.reason()});
+    const AdviceText& other = need.cause == ClientNeed::Cause::kGrace ? kLoopsInGrace : kCountedAsWorker;
+    Fix fix = report(is_chosen ? kChosenByClients : other, backend, server, {need.reason()});
     fix.remove(*server.line).remove(*server.chosen_by);
     // Without the hand-over, the old process must follow the clients' cookies itself.
     for (const ConfigLine* rule : review_.config.find_all(*backend.section, "ignore-persist if")) {

@@ -3,7 +3,8 @@ Each request must reach the backend that it was waiting for."""
 import pathlib
 import time
 
-from rig import check, test
+from rig import POOL, HAProxy, check, test
+from rig.cli.doctor import apply_diff, doctor
 from rig.clients import Load
 from rig.haproxy.hand_over import (HTTP_BACKENDS, TCP_BACKENDS, answers_across_a_reload, ask, use_earlier_form,
                                    with_servers)
@@ -60,3 +61,13 @@ def test_quick_reloads_lose_no_request_of_any_backend_and_mix_none_up(scene):
     for name, load in loads.items():
         result = load.result()
         check(not result["failed"] and list(result["by_worker"]) == [f"{name}-task"], f"{name}: {result}")
+
+
+@test(seconds=90)
+def test_doctor_reports_grace_beside_a_hand_over_and_its_patch_leaves_none(scene):
+    config = pathlib.Path(HAProxy(scene).add_global("grace 10s").config)
+    found = doctor("--backend", POOL, str(config))
+    check(any(f["severity"] == "error" and "`grace`" in f["seen"] for f in found), f"{found}")
+    apply_diff(config.parent, "--backend", POOL, config.name)
+    lines = [line.split()[:2] for line in config.read_text().splitlines()]
+    check(["grace", "10s"] in lines and ["use-server", "next"] not in lines, config.read_text())

@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import re
 import signal
 import socket
 
@@ -298,3 +299,17 @@ def test_a_file_of_users_is_read_as_soon_as_it_is_back(scene):
     os.rename(scene.path("away"), users)
     site.wait_answer("staff.test", 401, 30)
     site.wait_no_finding("No such file")
+
+
+@test(seconds=120)
+def test_the_proxy_leaves_out_grace_and_says_so(scene):
+    site = Site(scene, {"global": "grace 20s", "sections": 'global\n"grace" 20s'})
+    for config in site.dir.glob("*.cfg"):
+        check(not re.search(r'(?m)^ *"?grace', config.read_text(encoding="utf-8")), f"{config} has `grace`")
+    load = RoutedLoad([site.client], {APP: "web"}, threads=2)
+    serving_task(scene, site.proxy, "new", "new.test")
+    load.finish()
+    check(site.lines_in_force() == "good", "the other lines are lost")
+    doctor.wait_for(site.proxy, "proxy.lines.global the line `grace` is left out")
+    code, out, errors = said("config", "check", "-c", site.proxy.config)
+    check(code == 0 and "`grace` is left out" in out + errors, f"{code}: {out}{errors}")
