@@ -8,6 +8,7 @@
 #include "config/limits.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
+#include "reactor/fs/root_only.h"
 #include "reactor/process/subprocess.h"
 
 namespace shoal::app {
@@ -18,6 +19,7 @@ UnitEnvironment::UnitEnvironment(const std::string& settings_file) {
   const std::size_t suffix = base.rfind(".toml");
   if (suffix == std::string::npos || !reactor::is_same_file(settings_file, directory + base)) return;
   const std::string name = base.substr(0, suffix);
+  unit_ = (name == "proxy" || name == "sidecar" ? "shoal-" : "shoal-task@") + name + ".service";
   read(directory + "shoal.env");
   if (name != "shoal") read(directory + name + ".env");
 }
@@ -70,6 +72,37 @@ void UnitEnvironment::amend(config::Loaded& loaded) const {
   for (config::Problem& problem : loaded.errors) locate(problem);
   for (config::Problem& problem : loaded.warnings) locate(problem);
   loaded.warnings.insert(loaded.warnings.begin(), warnings_.begin(), warnings_.end());
+}
+
+bool UnitEnvironment::has_dynamic_user() const {
+  if (!reactor::owner_of("/run/systemd/system")) return false;
+  reactor::SpawnOptions command;
+  command.argv = {"systemctl", "show", "--property=DynamicUser,User", unit_};
+  command.env = {"PATH=/usr/bin:/bin:/run/current-system/sw/bin", "LC_ALL=C"};
+  command.without_stdin = true;
+  const reactor::ProcessResult result = reactor::run_to_end(std::move(command), 5s);
+  const auto has = [&result](const char* line) { return ("\n" + result.output).find(line) != std::string::npos; };
+  return result.succeeded() && has("\nDynamicUser=yes\n") && !has("\nUser=root\n") && !has("\nUser=0\n");
+}
+
+void UnitEnvironment::check_access(config::Loaded& loaded) const {
+  if (unit_.empty()) return;
+  std::vector<std::string_view> closed;
+  for (const config::Given& value : loaded.values) {
+    const std::string_view key = value.setting->key;
+    if ((!key.ends_with("_file") && key != "haproxy.template") || value.words.empty()) continue;
+    // Inside the unit, systemd opens these two directories to its user.
+    const std::string& path = value.words[0];
+    if (path.starts_with("/run/credentials/") || path.starts_with("/var/lib/private/")) continue;
+    if (reactor::is_only_for_root(path)) closed.push_back(key);
+  }
+  if (closed.empty() || !has_dynamic_user()) return;
+  for (const std::string_view key : closed) {
+    loaded.warn(key, "can be read only by root, and " + unit_ +
+                         " has a dynamic user; if it is a secret, add `LoadCredential=NAME:FILE` to the unit, and name "
+                         "/run/credentials/" +
+                         unit_ + "/NAME here");
+  }
 }
 
 }  // namespace shoal::app

@@ -18,6 +18,8 @@ class UnitEnvironment {
   void add_to(std::vector<std::string>& environment);
   /// Adds the problems of the files, and makes each problem of a variable name its file and line.
   void amend(config::Loaded& loaded) const;
+  /// Warns of each file in the settings that root can read, but the unit's dynamic user cannot.
+  void check_access(config::Loaded& loaded) const;
   [[nodiscard]] const std::vector<std::string>& files_read() const { return files_read_; }
 
  private:
@@ -29,7 +31,9 @@ class UnitEnvironment {
   void read(const std::string& path);
   void warn(const std::string& place, const std::string& text);
   void locate(config::Problem& problem) const;
+  [[nodiscard]] bool has_dynamic_user() const;
 
+  std::string unit_;  // This is empty if the settings file belongs to no shipped unit.
   std::map<std::string, Variable> variables_;
   std::vector<std::string> files_read_;
   std::vector<config::Problem> warnings_;

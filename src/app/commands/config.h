@@ -37,6 +37,7 @@ inline int check(CommandContext& context) {
   unit.add_to(context.environment());
   config::Loaded loaded = context.load_settings();
   if (loaded.errors.empty()) loaded.config.proxy.is_on ? check_proxy(loaded) : check_written_file(loaded);
+  unit.check_access(loaded);
   unit.amend(loaded);
   const int code = loaded.errors.empty() ? 0 : config::kExitBadSettings;
   if (context.format().json) {

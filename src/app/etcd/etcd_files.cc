@@ -34,7 +34,8 @@ Result<std::string> read(const std::string& name, const std::string& path, std::
     case ENOENT:
       return about(name, code, "does not exist; check the path, and that the file is mounted in this container");
     case EACCES:
-      return about(name, code, "is not readable by this user; change its owner or mode, or run as its owner");
+      return about(name, code,
+                   "is not readable by this user; change its owner, or under systemd pass it with LoadCredential=");
     case EFBIG: return about(name, code, "is far too large; check that this is the right file");
     default: return about(name, code, "cannot be used: " + bytes.error().message);
   }

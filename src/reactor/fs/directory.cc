@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "reactor/fs/root_only.h"
 #include "reactor/fs/stall_guard.h"
 
 namespace shoal::reactor {
@@ -71,6 +72,18 @@ void remove_file(const std::string& path) {
 std::optional<uid_t> owner_of(const std::string& path) {
   const std::optional<struct stat> info = status_of(path);
   return info ? std::optional(info->st_uid) : std::nullopt;
+}
+
+bool is_only_for_root(const std::string& path) {
+  if (!status_of(path)) return false;
+  for (std::string rest = path; rest.starts_with('/'); rest.resize(rest.rfind('/'))) {
+    const std::optional<struct stat> info = status_of(rest);
+    if (!info || info->st_uid != 0) continue;
+    const mode_t needed = S_ISDIR(info->st_mode) ? S_IXOTH : S_IROTH;
+    const mode_t granted = info->st_mode | (info->st_gid != 0 ? info->st_mode >> 3 : 0);
+    if ((granted & needed) == 0) return true;
+  }
+  return false;
 }
 
 bool is_read_only(const std::string& path) {

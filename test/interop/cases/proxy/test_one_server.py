@@ -7,7 +7,7 @@ import re
 import signal
 import subprocess
 
-from rig import PYTHON, SHOAL, WORKER, Log, check, children_of, own_run_directory, own_tmpfs, test, wait_until
+from rig import PYTHON, SHOAL, WORKER, Log, Skip, check, children_of, own_run_directory, own_tmpfs, test, wait_until
 from rig.cli.doctor import doctor
 from rig.core.processes import has_ended
 
@@ -147,3 +147,35 @@ def test_config_check_reads_the_environment_files_of_the_unit(scene):
     own.unlink()
     own.mkdir()
     check(f"{own}: cannot be read" in checked().stderr, "an unreadable file is passed over")
+
+
+@test()
+def test_config_check_warns_of_a_file_that_the_units_dynamic_user_cannot_read(scene):
+    def warns(path, folder_mode=0o755, mode=0o600, dynamic="yes"):
+        path = pathlib.Path(path)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.parent.chmod(folder_mode)
+        path.write_text("secret\n", encoding="ascii")
+        path.chmod(mode)
+        systemctl.write_text(f"#!/bin/sh\necho User=\necho DynamicUser={dynamic}\n", encoding="ascii")
+        done = subprocess.run([SHOAL, "config", "check", "-c", "/etc/shoal/sidecar.toml"], capture_output=True,
+                              env={"SHOAL_ETCD_PASSWORD_FILE": str(path)}, text=True, timeout=30, check=False)
+        check(done.returncode == 0, f"{done}")
+        return "/run/credentials/shoal-sidecar.service/NAME" in done.stderr
+
+    if os.geteuid() != 0 or not os.path.exists("/usr/bin/systemctl"):
+        raise Skip("the test needs root, and a systemctl to replace")
+    own_tmpfs("/run")
+    own_tmpfs("/etc")
+    systemctl = pathlib.Path("/run/systemctl")
+    systemctl.touch(0o755)
+    subprocess.run(["mount", "--bind", systemctl, "/usr/bin/systemctl"], check=True)
+    os.makedirs("/run/systemd/system")
+    os.mkdir("/etc/shoal")
+    pathlib.Path("/etc/shoal/sidecar.toml").write_text(
+        'role = "sidecar"\nnode.local = true\netcd.endpoints = ["127.0.0.1:2379"]\netcd.user = "u"\n', encoding="ascii")
+    check(warns("/etc/shoal/password"), "a file with mode 0600 passes")
+    check(warns("/etc/secrets/password", 0o700, 0o644), "a file in a closed directory passes")
+    check(not warns("/etc/shoal/password", mode=0o644), "a readable file gets a warning")
+    check(not warns("/etc/shoal/password", dynamic="no"), "a unit without a dynamic user gets a warning")
+    check(not warns("/run/credentials/shoal-sidecar.service/etcd", 0o500, 0o400), "a credential gets a warning")
