@@ -4,8 +4,19 @@
 #include <charconv>
 
 #include "base/safe_text.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
+
+std::string_view without_severity(std::string_view reply) {
+  constexpr std::string_view kEnd = "]: ";
+  constexpr std::size_t kPrefixMax = std::string_view("[warning]: ").size();
+  const std::size_t end = reply.substr(0, kPrefixMax).find(kEnd);
+  if (!reply.starts_with('[') || end == std::string_view::npos) return reply;
+  const bool is_severity =
+      is_one_of(reply.substr(1, end - 1), "0 1 2 3 4 5 6 7 emerg alert crit err warning notice info debug");
+  return is_severity ? reply.substr(end + kEnd.size()) : reply;
+}
 
 pid_t pid_in_info(std::string_view text) {
   constexpr std::string_view kKey = "Pid: ";

@@ -10,6 +10,9 @@
 
 namespace shoal::haproxy {
 
+/// Removes the prefix, such as "[6]: " or "[info]: ", that a socket with `severity-output` puts before a message.
+[[nodiscard]] std::string_view without_severity(std::string_view reply);
+
 /// Returns N from the "Pid: N" line of `show info`, or 0 if that line has not fully arrived.
 [[nodiscard]] pid_t pid_in_info(std::string_view text);
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/words.h"
+#include "haproxy/runtime/reply_texts.h"
 #include "haproxy/runtime/session_list.h"
 #include "haproxy/versions.h"
 
@@ -204,7 +205,7 @@ void RetiredProcess::on_bytes(Instant now, Bytes bytes, ByteWriter& out, Retired
     const auto reply_end = framing_.find(text, std::exchange(scanned, 0));
     if (!reply_end) break;
     const std::string_view reply = text.substr(0, reply_end->size);
-    take_reply(now, reply, out, effects);
+    take_reply(now, without_severity(reply), out, effects);
     text.remove_prefix(reply_end->next);
   }
   // What is skipped may be a table of any size.

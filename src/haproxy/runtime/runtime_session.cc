@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "haproxy/runtime/reply_texts.h"
+
 namespace shoal::haproxy {
 namespace {
 
@@ -157,7 +159,7 @@ void RuntimeSession::take_replies(Instant now, SessionOutbox& out) {
     }
     const std::string_view reply = all.substr(replies_begin_, end->size - replies_begin_);
     replies_begin_ = scanned_ = end->next;
-    take_reply(now, reply, out);
+    take_reply(now, without_severity(reply), out);
   }
 }
 

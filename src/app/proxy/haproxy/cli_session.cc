@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "app/common/haproxy_request.h"
+#include "haproxy/runtime/reply_texts.h"
 
 namespace shoal::app {
 namespace {
@@ -79,7 +80,7 @@ void CliSession::on_bytes(Bytes bytes) {
     input_.clear();
   }
   while (const auto end = framing_.find(input_, scanned_)) {
-    replies_.push_back(input_.substr(0, end->size));
+    replies_.emplace_back(haproxy::without_severity(std::string_view(input_).substr(0, end->size)));
     input_.erase(0, end->next);
     scanned_ = 0;
     timer_.at(loop_.now() + kReplyTimeout);

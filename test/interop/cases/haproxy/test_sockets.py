@@ -73,3 +73,17 @@ def test_a_wrong_socket_is_told_for_what_it_is(scene):
     other = scene.sidecar(name="other", socket_path=f"master@{low.socket}")
     other.log.wait_for(Say.HAPROXY_AWAY + ".*leave out master@", 5)
     check(proxy.running() and other.running(), "a sidecar has died")
+
+
+@test(seconds=90)
+def test_a_socket_may_put_the_severity_before_its_replies(scene):
+    for style in ("number", "string"):
+        socket = f"ipv4@127.0.0.1:{free_port()}"
+        haproxy = with_sockets(scene, style, f"stats socket {socket} level admin severity-output {style}")
+        sidecar = scene.sidecar(name=f"sidecar-{style}", more={"haproxy": {"socket": [socket]}},
+                                socket_path=haproxy.socket)
+        task = scene.task(sidecar, f"task-{style}")
+        haproxy.wait_in_rotation(f"task-{style}")
+        check(task.stop(30) == 0, "the task's stop has failed")
+        haproxy.wait_out_of_rotation(f"task-{style}")
+        check(not sidecar.log.find("refused|New server registered"), sidecar.log.tail(20))
