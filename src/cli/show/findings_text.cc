@@ -31,7 +31,7 @@ std::string findings_text(const std::vector<admin::Finding>& findings, const std
   }
   if (std::all_of(findings.begin(), findings.end(), [](const admin::Finding& f) { return f.intended; }))
     return out + (out.empty() ? "" : "\n") + toned("nothing is wrong", Tone::kGood, has_colours) + "; " + asked;
-  if (has_only_info(findings)) return out + "\nno fault was found, but not everything was checked; " + asked;
+  if (has_only_info(findings)) return out + "\nno fault was found, but see the notes above; " + asked;
   return out + "\n" + std::to_string(findings.size()) + (findings.size() == 1 ? " finding; " : " findings; ") + asked;
 }
 

@@ -166,7 +166,7 @@ def test_commands_say_that_a_shoal_belongs_to_another_user(scene):
             guest.is_told([command], "belongs to another user", "sudo", code=code, never="not running|no shoal runs")
         task = guest.start(f"task-{name}", *TASK, "--local", *PUBLIC_SERVER)
         for user in (guest, owner):
-            user.is_told(["doctor"], "belongs to another user", "not everything was checked", code=0)
+            user.is_told(["doctor"], "belongs to another user", "were skipped", "see the notes above", code=0)
         task.stop(40)
         proxy.stop(40)
 
