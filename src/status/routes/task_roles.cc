@@ -32,8 +32,10 @@ bool is_about_to_open(const sidecar::Server& server) { return is_meant_to_serve(
 bool is_down_or_marked(const sidecar::Server& server) {
   using sidecar::Rank;
   const sidecar::Decision& decision = server.decision();
-  return decision.rank == Rank::kSilent || decision.rank == Rank::kSuspectDown || decision.rank == Rank::kMissing ||
-         decision.mark != sidecar::Mark::kNone || server.has_failed_check();
+  // The server of a killed task refuses connections, and is taken out long before gossip reports the task as failed.
+  const bool is_dead = decision.rank == Rank::kOutside && decision.hold == sidecar::Hold::kReleased;
+  return is_dead || decision.rank == Rank::kSilent || decision.rank == Rank::kSuspectDown ||
+         decision.rank == Rank::kMissing || decision.mark != sidecar::Mark::kNone || server.has_failed_check();
 }
 
 /// Returns the side whose route options apply. That is the side that gets the rest of the requests or, if the shares

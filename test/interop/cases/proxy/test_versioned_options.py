@@ -309,6 +309,22 @@ def test_a_version_that_stands_in_tightens_and_never_loosens(scene):
     check_no_leak(protected)
 
 
+@test(seconds=120)
+def test_a_rolled_back_version_with_a_protected_route_stands_in_as_soon_as_the_chosen_task_is_killed(scene):
+    # With this timing, gossip does not report the killed task as failed during the test.
+    site = Site(scene, for_all={"gossip": {"profile": "lan"}, "gossip.timing": {"suspicion_mult": 100}})
+    old = site.start("v1")
+    site.share("version=v1 100%")
+    new = site.start("v2", f"{APP}/admin {AUTH}", routes=(APP, f"{APP}/admin"), state="standby")
+    site.share("version=v2 100%")
+    site.deploy("--rollback")
+    site.expect({APP: "v1", f"{APP}/admin": "v1"})
+    old.signal(signal.SIGKILL)
+    wait_until(lambda: site.who() == "v2", 40, "the rolled-back version to stand in")
+    site.expect({f"{APP}/admin": 401})
+    check_no_leak(new, "/admin")
+
+
 @test(seconds=90)
 def test_a_failed_renewal_does_not_bring_back_a_rolled_back_allow(scene):
     scene.has_probation = True

@@ -22,10 +22,12 @@ WRONG_ALLOW = "allow=192.0.2.0/24"
 class Site:
     """Runs proxies, and the versions of the backend `web`. Each version has one task, which is named after it."""
 
-    def __init__(self, scene, proxies=1, with_etcd=False, program=None):
-        self.scene, self.proxies = scene, []
+    def __init__(self, scene, proxies=1, with_etcd=False, program=None, for_all=None):
+        """`for_all` holds further settings for every proxy and task."""
+        self.scene, self.proxies, self.for_all = scene, [], for_all or {}
         self.more = etcd.Cluster(scene).settings(value="json") if with_etcd else {}
         settings = merged(self.more, {"proxy.auth": {"staff": "basic " + user_line("alice", "secret")}})
+        settings = merged(settings, self.for_all)
         for n in range(proxies):
             made = Proxy(scene, f"proxy{n}", [] if with_etcd else self.proxies[:1], more=settings, start=False)
             self.proxies.append(start(made, program) if program else made.start())
@@ -36,7 +38,7 @@ class Site:
         """Returns a task that has not been started."""
         more = merged(self.more, {"node.tags": {"version": version}, "log": {"level": "warn"}, "worker": worker or {}})
         return option_task(self.scene, [] if self.more else self.proxies, version, *routes, options=options,
-                           more=more, backend="web", start=False)
+                           more=merged(more, self.for_all), backend="web", start=False)
 
     def start(self, version, *options, state="serving", **keywords):
         task = self.task(version, *options, **keywords).start()
