@@ -51,6 +51,7 @@ void visit(V& v, BackendShares& x) {
   v("limited", x.limited);
   v("removed_routes", x.removed_routes);
   v("kept_routes", x.kept_routes);
+  v("kept_protected_routes", x.kept_protected_routes);
   v("is_counted", x.is_counted);
   v("counting_id", x.counting_id);
   v("sides", x.sides);

@@ -98,6 +98,7 @@ struct BackendShares {
   // and those that it cannot remove safely. They are absent if there are none.
   std::optional<std::vector<std::string>> removed_routes{};
   std::optional<std::vector<std::string>> kept_routes{};
+  std::optional<std::vector<std::string>> kept_protected_routes{};  // These of `kept_routes` have `auth` or `allow`.
   // This has the problem and the fix of each warning. It is not serialized, so only the sidecar itself has it.
   std::vector<std::pair<std::string, std::string>> problems_and_fixes{};
   // If `shoal deploy` manages the backend, this has the tag of each rolled-back version whose tasks still run, and

@@ -44,7 +44,7 @@ cli_sources = files(
   'show/control_answer.cc',
   'show/event_text.cc',
   'show/findings_text.cc',
-  'show/routes_text.cc',
+  'show/route_protection.cc', 'show/routes_text.cc',
   'show/status_text.cc',
   'show/token_text.cc',
   'steer/consent_text.cc',

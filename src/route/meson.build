@@ -2,7 +2,7 @@
 # proxies.
 route_sources = files('added_protection.cc', 'answers.cc', 'claims.cc', 'demand_index.cc', 'demands.cc', 'exposures.cc',
   'foreign_placeholders.cc', 'header_edits.cc', 'inheritance.cc', 'mixed_backends.cc', 'option_table.cc', 'option_values.cc', 'options.cc', 'path_guards.cc',
-  'peer_sync.cc', 'percent.cc', 'proposal.cc', 'proxy_map.cc', 'redirect_loops.cc', 'route.cc', 'route_map.cc',
+  'peer_sync.cc', 'percent.cc', 'proposal.cc', 'protection.cc', 'proxy_map.cc', 'redirect_loops.cc', 'route.cc', 'route_map.cc',
   'route_table.cc', 'router.cc', 'router_additions.cc', 'router_revocations.cc',
   'router_trials.cc', 'router_versions.cc', 'stripped_paths.cc',
   'url.cc', 'variant_order.cc')

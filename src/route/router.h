@@ -173,7 +173,7 @@ class Router {
   struct Stray {
     std::string route;
     std::string backend;
-    bool is_rolled_back = false;  // True if a rolled-back version has added the route, or still claims it.
+    bool is_rolled_back = false;  // True if a rolled-back version has added the route.
     bool is_disputed = false;     // True if this proxy has taken the route back, and another proxy has restored it.
   };
   /// Returns the strays of the backend, or of all backends if the name is empty.

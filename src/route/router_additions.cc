@@ -152,9 +152,8 @@ std::vector<Router::Stray> Router::strays(std::string_view backend) const {
     bool is_served = false;
     for (const TaskId id : owner->second.tasks) {
       const Claimant& claimant = tasks_.find(id)->second;
-      const std::vector<std::string>& granted = claimant.verdict.granted;
-      const bool claims_it = std::find(granted.begin(), granted.end(), route) != granted.end();
-      stray.is_rolled_back = stray.is_rolled_back || (claims_it && claimant.task.role == Role::kRolledBack);
+      const bool has_added_it = claimant.task.version == entry.origin.version && !entry.has_former_options();
+      stray.is_rolled_back = stray.is_rolled_back || (has_added_it && claimant.task.role == Role::kRolledBack);
       is_served = is_served || (claimant.task.role == Role::kChosen && claimant.task.is_ready);
     }
     if (is_served && (stray.is_rolled_back || knows_tasks_of(entry))) out.push_back(std::move(stray));

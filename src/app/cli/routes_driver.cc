@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/safe_text.h"
+#include "cli/show/route_protection.h"
 
 namespace shoal::app {
 namespace {
@@ -19,6 +20,19 @@ constexpr const char* kRemovalStays = "the route is removed, but HAProxy may sti
 /// backends that had the route.
 bool is_handed_over(const admin::RouteRow& row, const std::set<std::string>& former) {
   return row.state != admin::RouteState::kRemoving && !former.contains(row.backend);
+}
+
+/// Adds a warning to the outcome of a removal if the route's requests have less protection now.
+void warn_of_lost_protection(const admin::RouteRow& removed, Client& client, cli::Outcome& out) {
+  if (out.exit_code == cli::kExitFailed || !cli::protection_of(removed).is_protected()) return;
+  admin::RouteList after;
+  if (client.has_observer) {
+    if (auto report = client.reports(std::string(admin::kAskRoutes)); report.ok())
+      after.routes = std::move(report->routes);
+  } else if (auto list = client.ask<admin::RouteList>(request::kRoutes); list.ok()) {
+    after = std::move(list.value());
+  }
+  if (auto warning = cli::lost_protection_warning(removed, after)) out.errors.push_back(*std::move(warning));
 }
 
 cli::Outcome remove_route(const cli::RoutesOptions& command, const admin::RouteList& before, Client& client) {
@@ -81,6 +95,7 @@ cli::Outcome await_removal_in_cluster(const cli::RoutesOptions& command, const s
 /// one proxy. A proxy that is unreachable or has just started learns of the removal from its peers.
 cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, Client& client) {
   std::set<std::string> former;
+  admin::RouteRow removed;
   for (const bool removes : {false, true}) {
     const Result<admin::ClusterReport> report =
         client.reports(std::string(removes ? admin::kAskRemoval : admin::kAskRoute) + command.subject);
@@ -90,13 +105,16 @@ cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, Client& 
     for (const admin::SidecarReport& sidecar : report.value().sidecars) {
       for (const admin::RouteRow& row : sidecar.routes) {
         if (!removes) former.insert(row.backend);
+        if (!removes && cli::protection_of(row).is_protected()) removed = row;
         has_successor = has_successor || is_handed_over(row, former);
       }
     }
     const std::string refusal = admin::removal_refusal(report.value());
     if (!refusal.empty() && !has_successor) return cli::failed(cli::kExitFailed, plain_text(refusal));
   }
-  return await_removal_in_cluster(command, former, client);
+  cli::Outcome out = await_removal_in_cluster(command, former, client);
+  warn_of_lost_protection(removed, client, out);
+  return out;
 }
 
 cli::Outcome list_routes_in_cluster(const cli::RoutesOptions& command, Client& client) {
@@ -121,8 +139,11 @@ cli::Outcome run_routes(const cli::RoutesOptions& command, Client& client) {
   }
   auto list = client.ask<admin::RouteList>(request::kRoutes);
   if (!list.ok()) return cli::failed(list.error());
-  if (command.removes) return remove_route(command, list.value(), client);
-  return cli::show_routes(command, client.format.json, std::move(list.value()));
+  if (!command.removes) return cli::show_routes(command, client.format.json, std::move(list.value()));
+  cli::Outcome out = remove_route(command, list.value(), client);
+  if (const admin::RouteRow* const row = cli::find_row(list.value(), command.subject))
+    warn_of_lost_protection(*row, client, out);
+  return out;
 }
 
 }  // namespace shoal::app

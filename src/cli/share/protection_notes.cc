@@ -26,10 +26,12 @@ std::vector<std::string> protection_notes(const admin::ShareAnswer& answer, std:
     }
     // A proxy that lacks the latest rule may take the chosen version for a rolled-back one.
     if (shares->version < answer.version) continue;
+    const std::vector<std::string> guarded = shares->kept_protected_routes.value_or(std::vector<std::string>());
     for (const std::string& route : shares->kept_routes.value_or(std::vector<std::string>())) {
+      const bool is_protected = std::find(guarded.begin(), guarded.end(), route) != guarded.end();
       add("the route " + plain_text(route) + " of the rolled-back version stays, because the proxy cannot tell that " +
           "it is safe to remove; its requests still go to this backend until you run `shoal routes --remove " +
-          plain_text(route) + "`");
+          plain_text(route) + "`" + (is_protected ? ", which also ends its auth or allow" : ""));
     }
   }
   return notes;

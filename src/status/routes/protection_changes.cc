@@ -2,6 +2,8 @@
 
 #include <optional>
 
+#include "route/protection.h"
+
 namespace shoal::status {
 namespace {
 
@@ -10,23 +12,10 @@ constexpr std::size_t kChangedRoutesMax = 5;
 
 }  // namespace
 
-bool is_looser(const route::Options& after, const route::Options& before) {
-  const route::Options own = after.protection();
-  route::Options both = own;
-  both.tighten(before.protection());
-  return both != own;
-}
-
 bool limits_more(const route::Options& after, const route::Options& before) {
   route::Options both = before;
   both.tighten(after);
   return both.value_of(route::kMaxBody) != before.value_of(route::kMaxBody);
-}
-
-std::string protection_text(const route::Options& options) {
-  std::string out;
-  for (const std::string& word : options.protection().plain_words()) out.append(out.empty() ? "" : " ").append(word);
-  return out.empty() ? "no protection" : out;
 }
 
 void ProtectionChanges::add(const std::string& backend, std::uint64_t revision, const std::string& route,

@@ -13,12 +13,8 @@
 
 namespace shoal::status {
 
-/// Returns true if `after` may admit a client that `before` turns away.
-[[nodiscard]] bool is_looser(const route::Options& after, const route::Options& before);
 /// Returns true if `after` has a smaller `max_body` than `before`.
 [[nodiscard]] bool limits_more(const route::Options& after, const route::Options& before);
-/// Returns a text such as "allow=10.0.0.0/8 auth=staff", or "no protection".
-[[nodiscard]] std::string protection_text(const route::Options& options);
 
 class ProtectionChanges {
  public:

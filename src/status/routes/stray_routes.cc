@@ -3,6 +3,8 @@
 #include <optional>
 #include <string>
 
+#include "route/protection.h"
+
 namespace shoal::status {
 namespace {
 
@@ -20,13 +22,21 @@ const std::string& backend_behind(const route::Router& router, const std::string
   return fixed != router.rules().fixed.end() ? fixed->second.backend : router.table().find(route)->target.backend;
 }
 
+/// Returns the protection that the route is stored with. It ends when the route is removed.
+/// REQUIRES: `route` is in the router's table.
+route::Options own_protection_of(const route::Router& router, const std::string& route) {
+  return router.table().find(route)->target.options.without_off().protection();
+}
+
 }  // namespace
 
 void add_rolled_back_routes(const route::Router& router, std::uint64_t revision, admin::BackendShares& shares) {
   for (const std::string& route : router.taken_back(shares.backend, revision)) list_stray(shares.removed_routes, route);
   for (const route::Router::Stray& stray : router.strays(shares.backend)) {
     // A dispute normally ends in a moment, when the other proxy has applied the rollback too.
-    if (stray.is_rolled_back && !stray.is_disputed) list_stray(shares.kept_routes, stray.route);
+    if (!stray.is_rolled_back || stray.is_disputed) continue;
+    list_stray(shares.kept_routes, stray.route);
+    if (own_protection_of(router, stray.route).is_protected()) list_stray(shares.kept_protected_routes, stray.route);
   }
 }
 
@@ -37,14 +47,16 @@ void add_stray_findings(const route::Router& router, std::vector<admin::Finding>
     const bool is_foreign = !wider.empty() && backend_behind(router, wider) != stray.backend;
     if (!stray.is_rolled_back && !(is_foreign && route::host_of(wider) == route::host_of(stray.route))) continue;
     if (out.size() == end) return;
-    out.push_back(
-        {stray.route,
-         stray.is_rolled_back ? "the route is left from a version that was rolled back"
-                              : "none of the tasks that serve the route claims it",
-         "its requests go to the backend " + stray.backend +
-             (is_foreign ? ", and not to " + backend_behind(router, wider) : ", with the route's options"),
-         "if that is not meant, stop any task that claims it, and run `shoal routes --remove " + stray.route + "`",
-         admin::kWarning, stray.backend});
+    const route::Options protection = own_protection_of(router, stray.route);
+    const std::string loss = protection.is_protected() ? ", which also ends its " + protection_text(protection) : "";
+    out.push_back({stray.route,
+                   stray.is_rolled_back ? "the route is left from a version that was rolled back"
+                                        : "none of the tasks that serve the route claims it",
+                   "its requests go to the backend " + stray.backend +
+                       (is_foreign ? ", and not to " + backend_behind(router, wider) : ", with the route's options"),
+                   "if that is not meant, stop any task that claims it, and run `shoal routes --remove " + stray.route +
+                       "`" + loss,
+                   admin::kWarning, stray.backend});
   }
 }
 

@@ -10,7 +10,8 @@
 
 namespace shoal::status {
 
-/// Fills in the fields `removed_routes` and `kept_routes`. `revision` is that of the backend's rule.
+/// Fills in the fields `removed_routes`, `kept_routes` and `kept_protected_routes`.
+/// `revision` is that of the backend's rule.
 void add_rolled_back_routes(const route::Router& router, std::uint64_t revision, admin::BackendShares& shares);
 /// Reports the routes that a rollback has left, and the unclaimed routes that take requests from another service's
 /// host.

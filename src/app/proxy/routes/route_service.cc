@@ -6,6 +6,7 @@
 
 #include "app/proxy/haproxy/proxy_files.h"
 #include "reactor/system.h"
+#include "route/protection.h"
 #include "route/route_map.h"
 #include "status/routes/route_findings.h"
 #include "status/routes/route_lookup.h"
@@ -239,11 +240,11 @@ void RouteService::note_protection(const std::string& route, const route::Target
   if (before.options.is_on(route::kRevoked) || after.is_on(route::kRevoked)) return;
   if (before.options.protection() == after.protection() && !status::limits_more(after, before.options)) return;
   protection_changes_.add(before.backend, admission_.roles().revision_of(before.backend), route, before.options, after);
-  if (!status::is_looser(after, before.options)) return;
+  if (!route::is_looser(after, before.options)) return;
   log_.warn("a route's protection is loosened", {{"route", route},
                                                  {"backend", before.backend},
-                                                 {"from", status::protection_text(before.options)},
-                                                 {"to", status::protection_text(after)}});
+                                                 {"from", route::protection_text(before.options)},
+                                                 {"to", route::protection_text(after)}});
 }
 
 std::size_t RouteService::refused_tasks() const { return report().refused_tasks(); }

@@ -6,7 +6,7 @@ import time
 import offer
 from rig import PROGRAMS, PYTHON, check, hold_true, test, wait_until
 from rig.cli import doctor
-from rig.cli.commands import end, run
+from rig.cli.commands import end, run, with_warning
 from rig.proxy.options import option_task
 from rig.proxy.proxy import Proxy
 from rig.proxy.versioned_site import ALICE, APP, AUTH, WRONG_ALLOW, Site, Visitors
@@ -163,6 +163,35 @@ def test_a_rollback_and_doctor_name_a_new_route_that_has_to_stay(scene):
     doctor.wait_for(site.proxy, f"{API} the route is left from a version that was rolled back.*--remove")
     site.proxy.remove(API)
     wait_until(lambda: site.client.who(API) == "other", 10, "the other service to get the requests")
+
+
+@test(seconds=120)
+def test_the_advice_to_remove_a_kept_route_names_its_protection(scene):
+    site = Site(scene)
+    site.start("v1")
+    site.deploy("version=v2 --keep-old", site.task("v2", f"{API} {AUTH}", routes=(APP, API)))
+    start_other(site)
+    site.deploy("--rollback", says=[f"--remove {API}`, which also ends its auth or allow"])
+    doctor.wait_for(site.proxy, f"--remove {API}`, which also ends its {AUTH}")
+
+    def remove():
+        code, errors = with_warning(site.proxy, "routes", "--remove", API)
+        return "just started" not in errors and (code, errors)
+    code, errors = wait_until(remove, 30, "the removal", every=0.3)
+    warning = f"{API} had {AUTH}; its requests now take the route {OTHER}, which has no protection"
+    check(code == 0 and warning in errors, f"the removal has ended with {code}: {errors}")
+
+
+@test(seconds=120)
+def test_a_rolled_back_version_is_not_blamed_for_an_older_route(scene):
+    site = Site(scene)
+    admin = f"{APP}/admin"
+    site.start("v1", f"{admin} {AUTH}", routes=(APP, admin))
+    site.deploy("version=v2 --keep-old", site.task("v2", f"{admin} {AUTH}", routes=(APP, admin)))
+    site.deploy("--rollback")
+    said = str(site.deploy("version=v3 --keep-old", site.task("v3"))) + str(doctor.of(site.proxy))
+    check("of the rolled-back version stays" not in said and "is left from" not in said, said)
+    site.expect({APP: "v3", admin: 401})
 
 
 @test(seconds=120)
