@@ -40,6 +40,7 @@ UrlAnswer ask_all_proxies(const route::Url& url, Client& client) {
   const Result<cli::ClusterSnapshot> cluster = client.fresh_cluster();
   if (!cluster.ok()) return {cli::failed(cluster.error())};
   UrlAnswer out;
+  std::vector<cli::UrlVerdict> verdicts;
   std::string first;
   std::string each;
   bool differ = false;
@@ -58,9 +59,10 @@ UrlAnswer ask_all_proxies(const route::Url& url, Client& client) {
     if (first.empty()) first = summary;
     differ = differ || summary != first;
     each.append("; ").append(proxy.name).append(": ").append(summary);
-    if (!out.verdict || verdict.result > out.verdict->result) out.verdict = std::move(verdict);
+    verdicts.push_back(std::move(verdict));
   }
-  if (!out.verdict) return {cli::failed(cli::kExitFailed, cli::kNoShoalAnswers)};
+  if (verdicts.empty()) return {cli::failed(cli::kExitFailed, cli::kNoShoalAnswers)};
+  out.verdict = cli::worst_of(verdicts);
   if (differ) out.verdict->notes.push_back("the proxies disagree, and this is the worst answer" + each);
   cli::name_unasked(report.value(), "warning: this answer is without ", out.outcome);
   return out;

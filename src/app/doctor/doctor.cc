@@ -275,6 +275,27 @@ Asked look_at_host(Client& client, Findings& out) {
   return asked;
 }
 
+/// Reports the routes that the proxies protect differently, which no single proxy can notice.
+void compare_protections(Client& client, std::vector<admin::Finding>& found) {
+  constexpr std::size_t kComparedRoutesMax = 16;  // Each route takes a query to all proxies.
+  Result<admin::ClusterReport> merged = client.reports(std::string(admin::kAskRoutes));
+  if (!merged.ok()) return;
+  const admin::RouteList all{std::move(merged->routes)};
+  const std::vector<std::string>& disputed = merged->disputed;
+  // Each query would wait for a silent proxy until its timeout.
+  const bool is_slow =
+      std::any_of(merged->sidecars.begin(), merged->sidecars.end(), [](const auto& one) { return one.is_silent; });
+  std::size_t compared = 0;
+  for (; compared < std::min(disputed.size(), is_slow ? 1 : kComparedRoutesMax); ++compared) {
+    const Result<admin::ClusterReport> each = client.reports(std::string(admin::kAskRoute) + disputed[compared]);
+    if (!each.ok()) break;
+    cli::add_protection_finding(disputed[compared], each.value(), all, found);
+  }
+  if (compared == disputed.size()) return;
+  found.push_back({"cluster", "the proxies disagree about " + std::to_string(disputed.size()) + " of the routes",
+                   "the protection of some of those routes was not compared", cli::kAlignProxies});
+}
+
 }  // namespace
 
 cli::Outcome run_doctor(const DoctorOptions& command, Client& client, const std::vector<std::string>& cluster_errors) {
@@ -305,6 +326,7 @@ cli::Outcome run_doctor_in_cluster(Client& client, std::vector<admin::Finding> f
   if (!report.ok()) return cli::failed(report.error());
   add_problems(client.loaded, "", found);
   const std::size_t answered = cli::add_cluster_findings(report.value(), found);
+  if (answered > 1) compare_protections(client, found);
   return cli::tell_findings(found,
                             std::to_string(answered) + " of " + std::to_string(report.value().sidecars.size()) +
                                 " proxies and sidecars checked",

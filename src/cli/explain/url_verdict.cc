@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <charconv>
+#include <tuple>
 #include <utility>
 
 #include "base/words.h"
 #include "cli/control_text.h"
+#include "cli/show/route_protection.h"
 #include "cli/show/routes_text.h"
 #include "cli/tasks/task_choice.h"
 #include "route/answers.h"
+#include "route/protection.h"
 #include "route/route.h"
 
 namespace shoal::cli {
@@ -373,6 +376,19 @@ std::string_view to_text(UrlResult result) {
 UrlVerdict judge_url(const route::Url& url, const admin::RouteLookup& lookup, const std::vector<admin::Server>& servers,
                      const std::vector<admin::Member>& members) {
   return UrlJudge(url, lookup, servers, members).judge();
+}
+
+const UrlVerdict& worst_of(const std::vector<UrlVerdict>& verdicts) {
+  const auto badness = [&verdicts](const UrlVerdict& one) {
+    const route::Options own = one.route ? protection_of(*one.route) : route::Options();
+    const auto is_stricter = [&own](const UrlVerdict& other) {
+      return other.route && route::is_looser(own, protection_of(*other.route));
+    };
+    const bool is_open = one.result <= UrlResult::kHeld && std::any_of(verdicts.begin(), verdicts.end(), is_stricter);
+    return std::tuple(is_open, is_open && !own.is_protected(), one.result);
+  };
+  return *std::max_element(verdicts.begin(), verdicts.end(),
+                           [&](const UrlVerdict& a, const UrlVerdict& b) { return badness(a) < badness(b); });
 }
 
 }  // namespace shoal::cli

@@ -62,4 +62,8 @@ struct UrlVerdict {
                                    const std::vector<admin::Server>& servers,
                                    const std::vector<admin::Member>& members);
 
+/// Returns the worst of several proxies' verdicts on one URL. Letting in a client that another proxy turns away is
+/// worse than any failure. REQUIRES: `verdicts` is not empty.
+[[nodiscard]] const UrlVerdict& worst_of(const std::vector<UrlVerdict>& verdicts);
+
 }  // namespace shoal::cli

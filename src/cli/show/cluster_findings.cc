@@ -5,6 +5,8 @@
 
 #include "admin/haproxies.h"
 #include "base/time.h"
+#include "cli/show/route_protection.h"
+#include "route/protection.h"
 
 namespace shoal::cli {
 namespace {
@@ -70,6 +72,25 @@ std::size_t add_cluster_findings(const admin::ClusterReport& report, std::vector
     out.push_back({"etcd", report.etcd_error, "a sidecar that only etcd reaches was not checked", "", admin::kInfo});
   }
   return answered;
+}
+
+void add_protection_finding(const std::string& route, const admin::ClusterReport& report, const admin::RouteList& all,
+                            std::vector<admin::Finding>& out) {
+  std::set<std::string> protections;
+  std::string each;
+  for (const admin::SidecarReport& proxy : report.sidecars) {
+    const admin::RouteRow* const row = proxy.routes.empty() ? row_below(all, route) : &proxy.routes.front();
+    if (!proxy.keeps_routes || row == nullptr) continue;
+    // A change that is still on its way to HAProxy is no lasting difference.
+    if (row->state == admin::RouteState::kAdding || row->state == admin::RouteState::kRemoving) continue;
+    const std::string protection = route::protection_text(protection_of(*row));
+    // Naming one proxy for each protection keeps the finding short in a large cluster.
+    if (protections.insert(protection).second)
+      each.append(each.empty() ? "" : ", and ").append(proxy.name).append(" has ").append(protection);
+  }
+  if (protections.size() < 2) return;
+  out.push_back({route, "the proxies protect the route differently: " + each,
+                 "a client that one proxy turns away may get in through another", kAlignProxies});
 }
 
 }  // namespace shoal::cli

@@ -104,6 +104,30 @@ def test_a_route_that_one_proxy_needs_is_removed_at_none(scene):
     outside.run("routes", says=[f"the proxies disagree about {OLD}"])
 
 
+@test()
+def test_doctor_and_explain_show_that_only_one_proxy_protects_a_route(scene):
+    admin, allow = f"{APP}/admin", "allow=192.0.2.0/24,198.51.100.0/24"
+    protected = {"proxy": {"routes": [f"{admin} {APP} {allow}"]}}
+    first = Proxy(scene, "first", more=protected)
+    second = Proxy(scene, "second", join=[first])
+    web = routed_task(scene, [first], "web", APP)
+    for proxy in (first, second):
+        proxy.wait_serving(web)
+    outside = Outside(scene, first)
+
+    def check_reports():
+        outside.run("doctor", code=1, says=[f"first has {allow}, and second has no protection"])
+        said = outside.run("explain", admin, says=["this is the worst answer"])
+        check("gets 403" not in said, said)
+    check_reports()
+    second.change({"proxy": {"routes": [f"{admin} {APP}"]}})
+    second.wait_state(admin, "active")
+    check_reports()
+    second.change(protected)
+    wait_until(lambda: second.client.who(admin) == 403, 20, "the second proxy's protection")
+    outside.run("doctor", says=["nothing is wrong; 2 of 2"])
+
+
 @test(seconds=120, home="long-variations")
 def test_ten_thousand_long_routes_are_listed_from_outside(scene):
     own_run_directory()
