@@ -94,6 +94,8 @@ struct BackendRule {
   /// Returns a bit for each side whose version the operator has rolled back.
   [[nodiscard]] std::uint8_t rolled_back() const { return census.rolled_back(); }
   [[nodiscard]] bool is_rolled_back(share::Side side) const { return (rolled_back() & share::side_bit(side)) != 0; }
+  /// Returns true if the side was the last to be rolled back. A rule lists its shares in the order of their commands.
+  [[nodiscard]] bool is_last_rolled_back(share::Side side) const { return rolled_back() >> side == 1; }
   /// Returns the memory to send to other members with the rule, or nullopt while the census is undecided.
   [[nodiscard]] std::optional<share::RuleMemory> memory() const {
     return census.is_decided() ? std::optional(census.memory()) : std::nullopt;
@@ -102,6 +104,7 @@ struct BackendRule {
   [[nodiscard]] bool is_new_version(const TaskRecord& task) const;
   /// Estimates how many tasks carried the load before a rollback. Returns the estimate if it is at least twice
   /// `serving`, the number of tasks that carry the load after the rollback. Otherwise returns 0.
+  /// `rolled_back_tasks` counts only the last version to be rolled back, because earlier ones were already idle.
   [[nodiscard]] std::uint64_t tasks_before_rollback(std::uint64_t serving, std::uint64_t rolled_back_tasks) const;
 };
 

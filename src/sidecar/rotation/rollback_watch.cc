@@ -28,7 +28,7 @@ void RollbackWatch::on_decided(std::uint32_t backend, const BackendRule* rule, R
       others += serves ? 1 : 0;
       return;
     }
-    rolled_back += task->is_present() && !task->departs() ? 1 : 0;
+    rolled_back += rule->is_last_rolled_back(task->group.side) && task->is_present() && !task->departs() ? 1 : 0;
     // Do not warn about a deferred change. While a rollback is being applied, a rolled-back server keeps its weight
     // until HAProxy has its replacements in rotation.
     if (serves && !decision.is_deferred) serving_sides |= share::side_bit(task->group.side);

@@ -264,7 +264,7 @@ class ShareReport {
         serving += serving_[side] / std::max<std::size_t>(proxies_.size(), 1);
         continue;
       }
-      rolled_back += tasks_[side];
+      if (found_->is_last_rolled_back(side)) rolled_back = tasks_[side];
       if (serving_[side] + serving_backups_[side] == 0) {
         // An operator who sets shares by hand may keep a version at 0% on purpose, but a deployment never does.
         const share::DeploymentRecord record(found_->census.memory().deployment);

@@ -195,6 +195,16 @@ def test_a_rolled_back_version_is_not_blamed_for_an_older_route(scene):
 
 
 @test(seconds=120)
+def test_the_idle_tasks_of_an_earlier_rollback_are_no_lost_capacity(scene):
+    site = Site(scene)
+    site.start("v1")
+    for version in ("v2", "v3"):
+        site.deploy(f"version={version} --keep-old", site.task(version))
+        said = str(site.deploy("--rollback")) + str(doctor.of(site.proxy))
+        check("may be overloaded" not in said, said)
+
+
+@test(seconds=120)
 def test_a_deployment_whose_allow_turns_clients_away_keeps_the_old_tasks_until_it_is_repeated(scene):
     site = Site(scene)
     old = site.start("v1")
