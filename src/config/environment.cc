@@ -142,7 +142,8 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
                  ": contains \" #\", which does not start a comment here; remove it unless it is part of the value"});
       }
       if (const JoinedValues joined = find_joined_values(setting, value, one.words); !joined.text.empty()) {
-        (joined.is_unsafe ? problems : warnings).push_back({place, std::string(setting.key), place + ": " + joined.text});
+        std::vector<Problem>& list = joined.is_unsafe ? problems : warnings;
+        list.push_back({place, std::string(setting.key), place + ": " + joined.text});
       }
       if (wrong.empty()) (row < settings().size() ? given : shorts).push_back(std::move(one));
       continue;
