@@ -474,7 +474,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     drive([&](Instant now) { sidecar_->on_member(now, said, *out_); });
     if (member == nullptr) return;
     const announce::Wish wish = announce::wish_of(wire::tag_value(member->meta(), announce::kWishTag));
+    const std::uint64_t changes = core_->registry().changes();
     tell_core([&](auto& core, Instant now, auto& out) { core.on_wish(now, name, wish, out); });
+    // The next sidecar must not restore a server that an operator has just taken out.
+    if (wish != announce::Wish::kNone && core_->registry().changes() != changes) pool_file_.write_soon();
   }
 
   void on_query(std::uint64_t ref, const serf::QueryEvent& query) override {

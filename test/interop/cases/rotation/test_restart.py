@@ -197,6 +197,19 @@ def test_seeds_that_are_garbage_do_not_keep_a_task_from_a_good_one(scene):
 
 
 @test(seconds=90)
+def test_a_drained_task_leaves_the_state_file_before_its_next_periodic_write(scene):
+    haproxy, saved = scene.haproxy(), Log(scene.path("pool.json"))
+    proxy = scene.sidecar(haproxy, more={"haproxy": {"state_file": scene.path("pool.json")}})
+    for name in "kept", "closed":
+        scene.task(proxy, name)
+    wait_until(lambda: '"kept"' in saved.text() and '"closed"' in saved.text(), 30, "the file")
+    # The file has just been written, so its next periodic write is 5 s away.
+    proxy.command("drain", "closed", "--yes")
+    wait_until(lambda: '"closed"' not in saved.text(), 4, "the file to lose the drained task")
+    check('"kept"' in saved.text(), "the other task is gone from the file")
+
+
+@test(seconds=90)
 def test_sidecar_and_haproxy_restarted_together_serve_before_gossip_has_found_anybody(scene):
     haproxy = scene.haproxy()
     kept = {"haproxy": {"state_file": scene.path("pool.json")}}
