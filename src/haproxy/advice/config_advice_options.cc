@@ -299,6 +299,11 @@ class OptionsReview {
     fix.set(section_.name, "server_options", options.text());
     if (options.has("port") && !own_.has("port"))
       fix.note("a task gets requests only if its host answers the check on port " + options.find("port")->value);
+    // After a new server's first check, HAProxy waits `fastinter`, or else `inter`, before each further one.
+    const ServerWord* const rise = options.find("rise");
+    if (rise != nullptr && rise->value != "1" && options.has("inter") && !options.has("fastinter") &&
+        find_application_check(review_.config, section_, options) != nullptr)
+      fix.note("a new task must first pass " + rise->value + " checks that are `inter` apart; `rise 1` shortens that");
   }
 
   void use_slots(Fix fix) const {

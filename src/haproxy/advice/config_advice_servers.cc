@@ -65,6 +65,10 @@ constexpr AdviceText kComputesServerName = {Severity::kWarning,
                                             "`use-server` in the backend %0 computes a server's name",
                                             "shoal's servers get a new name at each start of their task",
                                             "give those tasks a backend of their own, and use `use_backend`"};
+constexpr AdviceText kSendsNameAsHost = {Severity::kWarning,
+                                         "`http-send-name-header` in the backend %0 sends a server's name as its Host",
+                                         "shoal's servers have generated names, so a worker may choose the wrong site",
+                                         "write `http-request set-header Host NAME` in its place"};
 constexpr AdviceText kCheckIsNew = {
     Severity::kWarning, "the backend %0 has `%1`, which its `server` lines do not run and shoal's servers would",
     "workers that do not answer it get no requests", "see that they answer it, or remove that option from the backend"};
@@ -350,6 +354,9 @@ void review_backend_servers(ConfigReview& review, const ReviewedBackend& backend
     if (has_static || rule->word(1).find('%') == std::string_view::npos) continue;
     review.report(kComputesServerName, *backend.section, *rule);
   }
+  const ConfigLine* const sends = review.config.find(*backend.section, "http-send-name-header");
+  if (sends != nullptr && is_one_of(sends->word(1), "Host host HOST"))
+    review.report(kSendsNameAsHost, *backend.section, *sends);
 }
 
 }  // namespace

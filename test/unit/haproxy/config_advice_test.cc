@@ -538,6 +538,8 @@ TEST_CASE("lines that name a server of shoal's are reported") {
       {with(old + "backend b\nserver a 10.0.0.1:2 track shoal/old-a"), "`track` names the server shoal/old-a", adopts},
       {with("use-server old-%[req.hdr(a)] if TRUE"), "computes a server's name"},
       {with(old + "use-server old-%[req.hdr(a)] if TRUE"), ""},
+      {with("http-send-name-header Host"), "sends a server's name as its Host"},
+      {with("http-send-name-header X-Server"), ""},
   });
 }
 
