@@ -55,6 +55,21 @@ void warn_of_parameters(const Routes& routes, NameOf name_of, const char* key, L
   }
 }
 
+/// The backends of tasks inherit from a section that sets these keywords again, after the user's `defaults`.
+void warn_of_overridden_defaults(Loaded& loaded) {
+  const auto found = loaded.config.proxy.lines.find("defaults");
+  if (found == loaded.config.proxy.lines.end()) return;
+  for (std::string_view rest = found->second; !rest.empty();) {
+    std::string_view line = take_until(rest, '\n');
+    const std::string keyword(take_word(line));
+    if (keyword != "balance" && keyword != "http-reuse" && keyword != "retry-on") continue;
+    loaded.warnings.push_back({{},
+                               "proxy.lines.defaults",
+                               "proxy.lines.defaults: `" + keyword +
+                                   "` has no effect on the backends of tasks; write it in proxy.lines.backend"});
+  }
+}
+
 void warn_of_grace(Loaded& loaded) {
   for (const auto& [place, lines] : loaded.config.proxy.lines) {
     if ((place != "global" && place != "sections") || !haproxy::has_grace_line(lines)) continue;
@@ -263,6 +278,7 @@ void settle_proxy(const Sources& sources, Loaded& loaded) {
   check_https(loaded);
   check_fixed_routes(loaded);
   warn_of_grace(loaded);
+  warn_of_overridden_defaults(loaded);
   if (config.proxy.expects_proxy_protocol && config.proxy.trusted.empty() && loaded.errors.empty()) {
     loaded.refuse("proxy.proxy_protocol", "needs proxy.trusted; list the load balancer's addresses there");
   }

@@ -313,3 +313,11 @@ def test_the_proxy_leaves_out_grace_and_says_so(scene):
     doctor.wait_for(site.proxy, "proxy.lines.global the line `grace` is left out")
     code, out, errors = said("config", "check", "-c", site.proxy.config)
     check(code == 0 and "`grace` is left out" in out + errors, f"{code}: {out}{errors}")
+
+
+@test()
+def test_a_line_in_defaults_that_the_proxy_overrides_gets_a_warning(scene):
+    for place, is_lost in ("defaults", True), ("backend", False):
+        site = Site(scene, {place: "balance random"}, start=False)
+        code, out, errors = said("config", "check", "-c", site.proxy.config)
+        check(code == 0 and ("`balance` has no effect" in out + errors) == is_lost, f"{place}: {code}: {out}{errors}")
