@@ -13,10 +13,12 @@ groups:
   - name: shoal-sidecar
     rules:
       # A process that does not answer has no metrics, so the alert takes its role from the past, and then from itself.
+      # If the target has a label `role` of its own, Prometheus renames shoal's to `exported_role`.
       - alert: ShoalSidecarAway
         expr: >-
           up == 0 and on (job, instance) (
-            last_over_time(shoal_build_info{role!="task"}[1d]) or ALERTS{alertname="ShoalSidecarAway"})
+            last_over_time(shoal_build_info{role!="task", exported_role!="task"}[1d])
+            or ALERTS{alertname="ShoalSidecarAway"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -32,7 +34,7 @@ groups:
       # ShoalRoutesDown covers the backends that have routes, and knows which of them are in maintenance.
       - alert: ShoalBackendEmpty
         expr: >-
-          sum by (instance, socket, backend) (shoal_servers{state=~"serving|held"}) == 0
+          sum without (state) (shoal_servers{state=~"serving|held"}) == 0
           unless on (instance, backend) shoal_routes_down
         for: 30s
         labels: {severity: critical}
@@ -202,7 +204,9 @@ groups:
           shoal_task_proxies_in_rotation == 0 and on (instance) shoal_worker_up == 1
           unless on (instance) (shoal_task_out_by_hand == 1 or shoal_task_state{state="draining"} == 1)
           unless on (instance) (
-            shoal_task_registered == 1 unless on (instance) shoal_members{role="sidecar", status="alive"} > 0)
+            shoal_task_registered == 1 unless on (instance) (
+              shoal_members{role="sidecar", status="alive"} or shoal_members{exported_role="sidecar", status="alive"}
+            ) > 0)
         for: 2m
         labels: {severity: warning}
         annotations:
