@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "route/protection.h"
 #include "route/variant_order.h"
 
 namespace shoal::route {
@@ -62,6 +63,32 @@ Options only(std::string_view name, const Options& options) {
   Options out;
   out.put(name, options.values_of(name));
   return out;
+}
+
+/// Returns true if `wider` matches all requests of `route`. REQUIRES: both match one request, and `route` ranks first.
+bool covers_all_of(std::string_view wider, std::string_view route) {
+  return path_of(wider).size() <= path_of(route).size() && (is_exact(route) || !is_exact(wider)) &&
+         needs_only(headers_of(route), wider);
+}
+
+/// Returns the index of the row whose value for the option applies in place of that of rows[first]. That is another row
+/// if a host only repeats the value of its wildcard, and the wildcard demands something else on a narrower path. `rows`
+/// are the routes that match a request and have a value, best match first.
+std::size_t deciding_row(const std::vector<RouteRef>& rows, std::size_t first, std::string_view name) {
+  const auto value_of = [name](RouteRef row) { return only(name, row->second.options); };
+  auto at = rows.begin() + static_cast<std::ptrdiff_t>(first);
+  while (true) {
+    const std::string& route = (*at)->first;
+    const auto wider =
+        std::find_if(at, rows.end(), [&](RouteRef row) { return host_of(row->first) != host_of(route); });
+    const auto twin = std::find_if(wider, rows.end(), [&](RouteRef row) { return covers_all_of(row->first, route); });
+    if (twin == rows.end() || value_of(*twin) != value_of(*at)) break;
+    at = wider;
+  }
+  // A wildcard's exemption does not open a host that has a value.
+  const bool demands_more = is_looser(value_of(rows[first]), value_of(*at));
+  if (!demands_more || covers_all_of((*at)->first, rows[first]->first)) return first;
+  return static_cast<std::size_t>(at - rows.begin());
 }
 
 /// Returns true if the options have a value for a protecting option such as auth or allow, even if it is "off".
@@ -131,15 +158,25 @@ class Inheritance {
   }
 
   void add_option(std::string_view name, const std::vector<RouteRef>& matches, Options& out) const {
-    bool is_decided = false;
+    std::vector<RouteRef> rows;
+    std::vector<RouteRef> settings;
     for (const RouteRef row : matches) {
-      const auto& [route, target] = *row;
-      if (target.options.values_of(name).empty() || (is_decided && !is_fixed(route, name))) continue;
-      out.tighten(only(name, target.options));
-      if (is_fixed(route, name)) return;
+      if (row->second.options.values_of(name).empty()) continue;
+      rows.push_back(row);
+      if (is_fixed(row->first, name)) settings.push_back(row);
+    }
+    if (!settings.empty()) out.tighten(only(name, settings[deciding_row(settings, 0, name)]->second.options));
+    std::set<std::size_t> applying = {0};
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      if (!applying.contains(i)) continue;
+      const auto& [route, target] = *rows[i];
+      const std::size_t deciding = deciding_row(rows, i, name);
+      applying.insert(deciding);
+      if (deciding == i) out.tighten(only(name, target.options));
       // During a deployment, another task may have the same route without a value, and so rely on a wider route's.
       const auto demands = demands_.find(target.backend);
-      is_decided = demands == demands_.end() || !demands->second.is_claimed_without(route, name);
+      if (demands == demands_.end() || is_fixed(route, name)) continue;
+      if (demands->second.is_claimed_without(route, name)) applying.insert(i + 1);
     }
   }
 
@@ -236,6 +273,11 @@ class Inheritance {
       redirect.insert(redirect.size() - 2, path_of(route).substr(path_of(original.first).size()));
       out.options.put(kRedirect, {redirect});
     }
+    // The wildcard's value for this path may take the place of the original's.
+    const Options protection = protection_of(route, out.backend);
+    for (const OptionSpec& option : option_table()) {
+      if (protection.is_on(option.name)) out.options.put(option.name, protection.values_of(option.name));
+    }
     inherit(original, route, out.options);
     return out;
   }
@@ -264,6 +306,29 @@ const Routes::value_type* demanding_setting(const Routes& fixed, std::string_vie
     if (!row->second.options.values_of(option).empty()) return row->second.options.is_on(option) ? row : nullptr;
   }
   return nullptr;
+}
+
+const Routes::value_type* serving_route(const Routes& routes, std::string_view route) {
+  for (const std::string& place : places_covering(route)) {
+    if (const auto found = routes.find(place); found != routes.end()) return &*found;
+  }
+  return nullptr;
+}
+
+std::vector<std::string> paths_taken_from_wildcards(const Routes& wildcards, const Routes& routes,
+                                                    std::string_view route) {
+  std::vector<std::string> out;
+  if (without_conditions(route) != route) return out;
+  for (const std::string& wider : hosts_covering(host_of(route))) {
+    if (wider == host_of(route)) continue;
+    const std::string start = wider + std::string(path_of(route)) + "/";
+    for (auto row = wildcards.lower_bound(start); row != wildcards.end() && row->first.starts_with(start); ++row) {
+      std::string place = std::string(host_of(route)).append(path_with_mark(row->first));
+      const RouteRef taker = serving_route(routes, place);
+      if (taker != nullptr && taker->first == route) out.push_back(std::move(place));
+    }
+  }
+  return out;
 }
 
 const Routes::value_type* narrowed_route(const Routes& routes, std::string_view route) {

@@ -10,10 +10,13 @@
 // backend of that route.
 //
 // A route can also take only a part of a protected route's requests, as a.example.com does of *.example.com/admin. It
-// then gets a copy for that part, a.example.com/admin, which has the protection.
+// then gets a copy for that part, a.example.com/admin, which has the protection. A host with a value of its own keeps
+// that value there, unless it only repeats the value of *.example.com, as it does if the whole service has one.
 #pragma once
 
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "route/demand_index.h"
 #include "route/route.h"
@@ -27,6 +30,12 @@ void inherit_protection(const Routes& fixed, const DemandIndexes& demands, Route
 /// null if there is none.
 [[nodiscard]] const Routes::value_type* demanding_setting(const Routes& fixed, std::string_view route,
                                                           std::string_view backend, std::string_view option);
+/// Returns the best match without headers for the requests of `route`, which need not exist. Returns null if none does.
+[[nodiscard]] const Routes::value_type* serving_route(const Routes& routes, std::string_view route);
+/// Returns a.example.com/admin if `wildcards` has *.example.com/admin, and `route` is the one among `routes` that gets
+/// the requests for that path, as a.example.com does.
+[[nodiscard]] std::vector<std::string> paths_taken_from_wildcards(const Routes& wildcards, const Routes& routes,
+                                                                  std::string_view route);
 /// Returns the route that gets the requests of `route` if they lack its headers. Returns null if there is none, or if
 /// `route` requires no headers.
 [[nodiscard]] const Routes::value_type* narrowed_route(const Routes& routes, std::string_view route);

@@ -49,6 +49,27 @@ def test_a_named_host_keeps_the_protected_path_of_its_wildcard(scene):
     check([answer.worker or answer.status for answer in answers] == [401, "canary"], answers)
 
 
+@test(seconds=120)
+def test_a_host_that_repeats_the_value_of_its_wildcard_keeps_the_stricter_path(scene):
+    proxy = with_lists(scene, routes=["*.set.test set auth=one", "*.set.test/admin set auth=two",
+                                      "v.set.test set auth=one", "v.half.test half auth=one"])
+    serving(scene, proxy, "web", "*.app.test", "*.app.test/admin", "*.app.test/health", "v.app.test", "open.app.test",
+            options=["auth=one", "*.app.test/admin auth=two", "*.app.test/health auth=off", "open.app.test auth=off"])
+    serving(scene, proxy, "off", "*.off.test", "*.off.test/admin", "v.off.test",
+            options=["auth=off", "*.off.test/admin auth=two"])
+    serving(scene, proxy, "half", "*.half.test", "*.half.test/admin", backend="half",
+            options=["auth=one", "*.half.test/admin auth=two"])
+    serving(scene, proxy, "set", backend="set")
+    everyone = {"alice", "bob", "carol"}
+    wanted = {"v.app.test": {"alice", "carol"}, "v.app.test/admin": {"bob", "carol"},
+              "v.app.test/health": {"alice", "carol"}, "open.app.test/admin": everyone,
+              "v.off.test": everyone, "v.off.test/admin": {"bob", "carol"},
+              "v.set.test/admin": {"bob", "carol"}, "v.half.test/admin": {"carol"}}
+    for url, users in wanted.items():
+        admitted = {user for user in everyone if proxy.client.get(url, login(user, "secret")).status == 200}
+        check(admitted == users, f"{url} admits {admitted}")
+
+
 @test()
 def test_doctor_finds_a_second_prefix_that_leads_to_a_protected_page(scene):
     proxy = with_lists(scene)
@@ -190,6 +211,21 @@ class Route:
         return has_host and (path == self.path if self.is_exact else f"{path}/".startswith(f"{self.path}/"))
 
 
+def deciding_value(valued, members):
+    """Returns the value that applies. `valued` has each matching route that has a value, with it, best match first."""
+    def covers(wider, route):
+        return len(wider.path) <= len(route.path) and (route.is_exact or not wider.is_exact)
+
+    def unless_repeated(route, value):
+        wider = [pair for pair in valued if pair[0].host.count("*") > route.host.count("*")]
+        is_repeated = next((other for one, other in wider if covers(one, route)), None) == value
+        return unless_repeated(*wider[0]) if is_repeated else (route, value)
+    if not valued:
+        return "off"
+    route, value = unless_repeated(*valued[0])
+    return value if value in members and not covers(route, valued[0][0]) else valued[0][1]
+
+
 def model(routes, host, path, user, address):
     """Returns the backend that gets a request, or None, and the status that the client gets."""
     matching = sorted((route for route in routes if route.matches(host, path)),
@@ -199,8 +235,9 @@ def model(routes, host, path, user, address):
     backend = matching[0].backend
     own = [route for route in matching if route.backend == backend]
     for option, members, client, refusal in (("allow", RANGES, address, 403), ("auth", LISTS, user, 401)):
-        nearest = next(filter(None, (route.settings.get(option) or route.task.get(option) for route in own)), "off")
-        demanded = next(filter(None, (route.settings.get(option) for route in own)), "off")
+        stated = [(route, route.settings.get(option) or route.task.get(option)) for route in own]
+        nearest = deciding_value([(route, value) for route, value in stated if value], members)
+        demanded = deciding_value([(route, value) for route, value in stated if option in route.settings], members)
         if any(value != "off" and client not in members[value] for value in (nearest, demanded)):
             return backend, refusal
     return backend, 200
