@@ -6,6 +6,7 @@
 
 #include "app/proxy/haproxy/proxy_files.h"
 #include "reactor/system.h"
+#include "route/inheritance.h"
 #include "route/protection.h"
 #include "route/route_map.h"
 #include "status/routes/route_findings.h"
@@ -30,6 +31,15 @@ std::string option_names(const route::Options& options) {
     if (options.is_on(option.name)) out.append(out.empty() ? "" : " ").append(option.name);
   }
   return out;
+}
+
+/// Returns the target that the requests for `place` had `before` a new route took them to `target`. The result has no
+/// options unless the requests go to the same tasks as they did.
+route::Target earlier_target(const route::Routes& before, std::string_view place, const route::Target& target) {
+  const route::Routes::value_type* const wider = route::serving_route(before, place);
+  const bool has_same_tasks =
+      wider != nullptr && wider->second.backend == target.backend && !target.options.is_on(route::kRedirectTo);
+  return has_same_tasks ? wider->second : route::Target{target.backend};
 }
 
 }  // namespace
@@ -209,7 +219,15 @@ void RouteService::on_published() {
                  {"fix", "start its tasks with a valid token, or remove it with `shoal routes --remove`"}});
       continue;
     }
-    note_protection(route, old != before->end() ? old->second : route::Target{target.backend}, target.options);
+    if (old != before->end()) {
+      note_protection(route, old->second, target.options);
+    } else {
+      note_protection(route, earlier_target(*before, route, target), target.options);
+      for (const std::string& path : route::paths_taken_from_wildcards(*before, *logged_routes_, route)) {
+        const route::Target earlier = earlier_target(*before, path, target);
+        if (earlier.options.is_protected()) note_protection(path, earlier, target.options);
+      }
+    }
     log_.info("route is in effect",
               {{"route", route}, {"backend", target.backend}, {"options", option_names(target.options)}});
   }

@@ -70,6 +70,17 @@ def test_a_host_that_repeats_the_value_of_its_wildcard_keeps_the_stricter_path(s
         check(admitted == users, f"{url} admits {admitted}")
 
 
+@test(seconds=120)
+def test_a_new_host_is_compared_with_the_protection_that_its_wildcard_gave_it(scene):
+    proxy = with_lists(scene)
+    routes, options = ["*.app.test", "*.app.test/admin"], ["*.app.test/admin auth=two"]
+    serving(scene, proxy, "old", *routes, backend="web", options=options)
+    serving(scene, proxy, "new", *routes, "same.app.test", "v.app.test", backend="web",
+            options=[*options, "v.app.test auth=one"])
+    proxy.log.wait_for('protection is loosened.*"v.app.test/admin".*"from":"auth=two"', 20)
+    check(proxy.log.text().count("protection is loosened") == 1, "a host that keeps its protection is called loosened")
+
+
 @test()
 def test_doctor_finds_a_second_prefix_that_leads_to_a_protected_page(scene):
     proxy = with_lists(scene)
