@@ -175,9 +175,8 @@ std::string read_json(std::string_view text, BackendValue& out) {
   });
   if (!wrong.empty()) return wrong;
   if (!json.at_end()) return "is not valid JSON";
-  if (state == "guarded" && !out.is_guarded()) {
-    return "has the \"state\" \"guarded\", but neither the \"protocol\" \"https\" nor the route option auth or allow";
-  }
+  // The writer may have misspelt a protection. An error would keep the open server of the key's last valid value.
+  if (state == "guarded" && !out.is_guarded()) options.put(route::kUnreadable, {state});
   return has_address ? std::string() : "has no \"address\" in its JSON; write {\"address\": \"10.0.3.7:8080\"}";
 }
 

@@ -36,6 +36,10 @@ Options redirect_options(std::string_view host, const Options& options) {
 /// Returns a message if the declaration has a pair that no proxy may act on.
 std::string fault_of_pairs(const Declaration& declaration, std::size_t routes) {
   const Options& options = declaration.options;
+  if (options.value_of(kUnreadable) == "guarded") {
+    return "its key in etcd has the state guarded, but neither the protocol https nor the route option auth or allow; "
+           "check their spelling";
+  }
   if (options.is_on(kUnreadable)) return "the route options cannot be read; write each as NAME=VALUE";
   if (options.has_unknown_protection()) return "a route option needs a newer proxy; update shoal there";
   if (options.pairs().size() > kAnnouncedSizeMax) {

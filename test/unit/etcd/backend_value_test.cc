@@ -183,7 +183,7 @@ TEST_CASE("A protected or TLS server has a state that older sidecars refuse, unt
     CHECK(read(with(guard)) == with(guard));
   }
   CHECK(says(with(R"("route_options": "sticky=true")"), R"("state":"ready")"));
-  CHECK(says(with(R"("state": "guarded")"), "but neither"));
+  CHECK(says(with(R"("state": "guarded")"), "require_repair=guarded"));
 }
 
 TEST_CASE("Route options may be an array of plain words, and any other type counts as a protection") {

@@ -4,6 +4,7 @@ import pathlib
 import signal
 
 from rig import POOL, PYTHON, WORKER, check, etcd, free_port, hold_true, test, wait_until
+from rig.cli import doctor
 from rig.proxy.client import RoutedLoad
 from rig.proxy.proxy import Proxy, serving_task
 from rig.proxy.restarts import replace
@@ -53,6 +54,20 @@ def test_an_etcd_key_is_protected_by_its_options_whatever_its_state_says(scene):
         cluster.put(key, json.dumps({**value, "route_options": options}))
         etcd.wait_served(haproxy, timeout=5)
         check(ADVICE in reasons(sidecar), f"the sidecar says {reasons(sidecar)!r}")
+
+
+@test(seconds=90)
+def test_a_guarded_etcd_key_with_a_misspelt_option_loses_its_open_server(scene):
+    cluster = etcd.Cluster(scene)
+    proxy = Proxy(scene, more=cluster.settings())
+    port = free_port()
+    scene.run("web", ["env", f"SHOAL_PORT={port}", PYTHON, WORKER, "--bind", "reuse"])
+    key, value = f"{etcd.PREFIX}web", {"address": f"127.0.0.1:{port}", "backend": "web", "routes": [APP]}
+    cluster.put(key, json.dumps(value))
+    wait_until(lambda: proxy.client.get(APP).status == 200, 30, "the open server")
+    cluster.put(key, json.dumps({**value, "state": "guarded", "route_options": ["alow=192.0.2.0/24"]}))
+    wait_until(lambda: proxy.client.get(APP).status == 503, 30, "the end of the open server")
+    doctor.wait_for(proxy, "has the state guarded, but neither")
 
 
 @test(seconds=90)
