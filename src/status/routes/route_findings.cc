@@ -1,7 +1,9 @@
 #include "status/routes/route_findings.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <map>
+#include <utility>
 
 #include "base/words.h"
 #include "route/foreign_placeholders.h"
@@ -90,16 +92,51 @@ class WiderRoutes {
   std::map<std::string_view, const RouteRow*> rows_;
 };
 
-void add_exposure_findings(const route::Router& router, std::vector<admin::Finding>& out) {
+/// Keeps only a few of the findings from the index `first` on. The last of them says how many are left out.
+void shorten_findings(std::size_t first, std::vector<admin::Finding>& out) {
   constexpr std::size_t kFindingsMax = 8;
-  const std::size_t end = out.size() + kFindingsMax;
-  const route::Routes routes = router.in_force();
+  const std::size_t end = first + kFindingsMax;
+  if (out.size() <= end) return;
+  out[end - 1].seen += " (and " + std::to_string(out.size() - end) + " more like it)";
+  out.erase(out.begin() + static_cast<std::ptrdiff_t>(end), out.end());
+}
+
+/// WildcardLimits finds the paths on which a host's route loses the max_body of a wildcard route of its backend.
+class WildcardLimits {
+ public:
+  WildcardLimits(route::Routes in_force, const route::Router& router) : written_(std::move(in_force)) {
+    // The copies that protect a wildcard's paths have the limit of their original, so the original is reported.
+    std::erase_if(written_, [&router](const auto& row) {
+      return !is_written_with(router, row.first, row.second.backend, [](const route::Options&) { return true; });
+    });
+    for (const auto& row : written_) {
+      if (row.first.starts_with('*') && row.second.options.is_on(route::kMaxBody))
+        limited_[row.second.backend].insert(row);
+    }
+  }
+
+  /// Returns the wildcard route whose limit the row loses, or an empty string.
+  [[nodiscard]] std::string lost_by(const RouteRow& row) const {
+    const auto limited = limited_.find(row.backend);
+    if (limited == limited_.end() || !reaches_tasks(row)) return {};
+    const std::vector<std::string> paths = route::paths_taken_from_wildcards(limited->second, written_, row.route);
+    const auto* const wildcard = paths.empty() ? nullptr : route::serving_route(limited->second, paths.front());
+    return wildcard == nullptr ? std::string() : wildcard->first;
+  }
+
+ private:
+  route::Routes written_;
+  std::map<std::string, route::Routes> limited_;  // The key is the backend.
+};
+
+void add_exposure_findings(const route::Routes& routes, const route::Router& router, std::vector<admin::Finding>& out) {
+  const std::size_t first = out.size();
   for (const route::Exposure& one : exposures_of(routes, router)) {
-    if (out.size() == end) return;
     out.push_back({one.route, "the route leads to the same tasks as " + one.guarded + ", without its protection",
                    "clients may reach the protected pages as " + one.example, one.fix, admin::kWarning,
                    routes.at(one.route).backend});
   }
+  shorten_findings(first, out);
 }
 
 /// Returns true if some of the names are lists of users, and no user is in all of those.
@@ -188,7 +225,8 @@ std::vector<route::Exposure> exposures_of(const route::Routes& routes, const rou
 }
 
 void add_bypass_findings(const admin::RouteList& all, const route::Router& router, std::vector<admin::Finding>& out) {
-  add_exposure_findings(router, out);
+  route::Routes routes = router.in_force();
+  add_exposure_findings(routes, router, out);
   const WiderRoutes wider_routes(all);
   const RouteGroup open(all, [&](const RouteRow& row) {
     const RouteRow* const wider = is_protected(row) ? nullptr : wider_routes.of(row);
@@ -204,13 +242,18 @@ void add_bypass_findings(const admin::RouteList& all, const route::Router& route
   const auto lifts_limit = [](const route::Options& options) {
     return options.value_of(route::kMaxBody) == route::kOff;
   };
+  const WildcardLimits wildcard_limits(std::move(routes), router);
+  const auto limited_route_of = [&](const RouteRow& row) {
+    const RouteRow* const wider = wider_routes.of(row);
+    const bool has_limit = wider != nullptr && wider->option(route::kMaxBody) && wider->backend == row.backend;
+    return has_limit ? wider->route : wildcard_limits.lost_by(row);
+  };
   const RouteGroup unlimited(all, [&](const RouteRow& row) {
-    const RouteRow* const wider = row.option(route::kMaxBody) ? nullptr : wider_routes.of(row);
-    return wider != nullptr && wider->option(route::kMaxBody) && wider->backend == row.backend &&
+    return !row.option(route::kMaxBody) && !limited_route_of(row).empty() &&
            !is_written_with(router, row.route, row.backend, lifts_limit);
   });
   if (const RouteRow* const row = unlimited.first()) {
-    out.push_back(unlimited.finding("the route does not inherit the max_body of " + wider_routes.of(*row)->route,
+    out.push_back(unlimited.finding("the route does not inherit the max_body of " + limited_route_of(*row),
                                     "clients may send bodies of any size to the same tasks",
                                     "give the route its own max_body, or max_body=0 if it is meant to have no limit"));
   }
@@ -264,20 +307,20 @@ void add_kept_protection_findings(const route::Router& router, std::vector<admin
 
 void add_exemption_findings(const route::Router& router, std::vector<admin::Finding>& out) {
   const route::Routes& fixed = router.rules().fixed;
-  constexpr std::size_t kFindingsMax = 8;
-  const std::size_t end = out.size() + kFindingsMax;
+  const std::size_t first = out.size();
   for (const auto& [route, row] : router.table().rows()) {
     const route::Target& target = row.entry.target;
     for (const std::string_view option : {route::kAuth, route::kAllow}) {
       if (target.options.value_of(option) != route::kOff) continue;
       const route::Routes::value_type* const setting = route::demanding_setting(fixed, route, target.backend, option);
-      if (setting == nullptr || out.size() == end) continue;
+      if (setting == nullptr) continue;
       const std::string off = std::string(option) + "=off";
       out.push_back({route, "the task's " + off + " has no effect, because proxy.routes protects " + setting->first,
                      "the route refuses clients that it is meant to admit",
                      "if it should be open, add it to proxy.routes with " + off, admin::kWarning, target.backend});
     }
   }
+  shorten_findings(first, out);
 }
 
 }  // namespace shoal::status

@@ -81,6 +81,22 @@ def test_a_new_host_is_compared_with_the_protection_that_its_wildcard_gave_it(sc
     check(proxy.log.text().count("protection is loosened") == 1, "a host that keeps its protection is called loosened")
 
 
+@test(seconds=120)
+def test_doctor_counts_the_exposed_routes_that_it_does_not_list(scene):
+    proxy = with_lists(scene)
+    serving(scene, proxy, "web", APP, *(f"h{number}.test" for number in range(11)), options=[f"{APP} auth=one"])
+    doctor.wait_for(proxy, r"same tasks as app.test, .*\(and 3 more like it\)")
+
+
+@test(seconds=120)
+def test_doctor_finds_a_host_that_loses_the_max_body_of_a_path_of_its_wildcard(scene):
+    proxy = with_lists(scene)
+    serving(scene, proxy, "web", "*.app.test/up", "v.app.test", "any.app.test", "own.app.test/other",
+            options=["*.app.test/up max_body=1K", "*.app.test/up auth=one", "any.app.test max_body=0"])
+    finding, _ = doctor.wait_for(proxy, r"^v.app.test .*max_body of \*.app.test/up")
+    check("more like it" not in finding["seen"], f"a route that loses no limit is counted: {finding}")
+
+
 @test()
 def test_doctor_finds_a_second_prefix_that_leads_to_a_protected_page(scene):
     proxy = with_lists(scene)
