@@ -98,7 +98,7 @@ class ExposureSearch {
     if (is_exact(view.route)) return true;
     for (const std::string& place : routes_matching(view.url_of(worker_path))) {
       if (place == without_headers(view.route)) return true;
-      if (routes_.contains(place)) return false;
+      if (routes_.contains(place) || routes_.contains(place + std::string(header_conditions(view.route)))) return false;
     }
     return false;
   }

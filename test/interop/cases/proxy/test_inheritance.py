@@ -97,6 +97,15 @@ def test_doctor_finds_a_host_that_loses_the_max_body_of_a_path_of_its_wildcard(s
     check("more like it" not in finding["seen"], f"a route that loses no limit is counted: {finding}")
 
 
+@test(seconds=120)
+def test_a_canary_that_has_got_the_protected_path_of_a_wildcard_is_no_exposure(scene):
+    proxy = with_lists(scene)
+    serving(scene, proxy, "web", "*.app.test", "*.app.test/admin", options=["*.app.test/admin auth=one"])
+    serving(scene, proxy, "canary", "v.app.test", options=["match_header=X-Canary: 1"])
+    check(proxy.client.get("v.app.test/admin", [("X-Canary", "1")]).status == 401, "the canary's path is open")
+    check(not warned_routes(proxy, "same tasks as"), doctor.of(proxy))
+
+
 @test()
 def test_doctor_finds_a_second_prefix_that_leads_to_a_protected_page(scene):
     proxy = with_lists(scene)
