@@ -548,7 +548,8 @@ DeployStep Deployment::after_rollback() {
   for (const std::string& other : other_backends_of(snapshot_, options_.backend, version)) {
     tell("note", "the rolled-back tasks still get requests in the backend " + other + ", until you stop them");
   }
-  tell("note", "`shoal drain --backend " + options_.backend + " --tag " + bad + " --stop` stops the rolled-back tasks");
+  tell("note", "`shoal drain --backend " + options_.backend + " --tag " + bad +
+                   " --stop` stops the rolled-back tasks; if they have a systemd unit, disable and stop that instead");
   return finish(0, "done", "rolled back " + bad);
 }
 
