@@ -87,6 +87,18 @@ bool UnitEnvironment::has_dynamic_user() const {
 
 void UnitEnvironment::check_access(config::Loaded& loaded) const {
   if (unit_.empty()) return;
+  std::vector<config::Problem> errors;
+  for (config::Problem& problem : loaded.errors) {
+    const auto says = [&problem](const std::string& words) { return problem.text.find(words) != std::string::npos; };
+    const bool is_awaited = says(" /run/credentials/" + unit_ + "/") && says("(ENOENT)");
+    if (is_awaited) {
+      problem.text = problem.text.substr(0, problem.text.find("(ENOENT)")) +
+                     "(ENOENT), so the check is incomplete; make sure that " + unit_ +
+                     " has a LoadCredential= of that name, and restart the unit";
+    }
+    (is_awaited ? loaded.warnings : errors).push_back(std::move(problem));
+  }
+  loaded.errors = std::move(errors);
   std::vector<std::string_view> closed;
   for (const config::Given& value : loaded.values) {
     const std::string_view key = value.setting->key;

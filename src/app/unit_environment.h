@@ -18,7 +18,8 @@ class UnitEnvironment {
   void add_to(std::vector<std::string>& environment);
   /// Adds the problems of the files, and makes each problem of a variable name its file and line.
   void amend(config::Loaded& loaded) const;
-  /// Warns of each file in the settings that root can read, but the unit's dynamic user cannot.
+  /// Warns of each file in the settings that root can read, but the unit's dynamic user cannot. A credential of
+  /// the unit exists only once the unit has started with it, so its absence changes from an error to a warning.
   void check_access(config::Loaded& loaded) const;
   [[nodiscard]] const std::vector<std::string>& files_read() const { return files_read_; }
 

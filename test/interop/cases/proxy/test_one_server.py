@@ -179,3 +179,20 @@ def test_config_check_warns_of_a_file_that_the_units_dynamic_user_cannot_read(sc
     check(not warns("/etc/shoal/password", mode=0o644), "a readable file gets a warning")
     check(not warns("/etc/shoal/password", dynamic="no"), "a unit without a dynamic user gets a warning")
     check(not warns("/run/credentials/shoal-sidecar.service/etcd", 0o500, 0o400), "a credential gets a warning")
+
+
+@test()
+def test_config_check_only_warns_of_a_credential_that_the_unit_has_yet_to_load(scene):
+    def check_with(path):
+        pathlib.Path("/etc/shoal/proxy.toml").write_text(
+            f'role = "proxy"\nnode.local = true\nproxy.auth.ops = "basic {path}"\n', encoding="ascii")
+        return subprocess.run([SHOAL, "config", "check", "-c", "/etc/shoal/proxy.toml"], capture_output=True,
+                              env={"SHOAL_PROXY_DIR": scene.path("proxy")}, text=True, timeout=30, check=False)
+
+    if os.geteuid() != 0:
+        raise Skip("the test needs root")
+    own_tmpfs("/etc")
+    os.mkdir("/etc/shoal")
+    done = check_with("/run/credentials/shoal-proxy.service/ops")
+    check(done.returncode == 0 and "LoadCredential=" in done.stderr, f"{done}")
+    check(check_with("/run/credentials/other.service/ops").returncode == 78, "another unit's credential passes")
