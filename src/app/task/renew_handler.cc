@@ -6,6 +6,8 @@
 
 #include "admin/servers.h"
 #include "app/task/backends_tag.h"
+#include "config/limits.h"
+#include "config/settings_file.h"
 #include "config/values.h"
 
 namespace shoal::app {
@@ -174,17 +176,26 @@ admin::RenewReport RenewHandler::with_reload(admin::RenewReport report, const Ta
   const auto add = [&report](const std::string& note) {
     if (!note.empty()) report.unapplied = (report.unapplied ? *report.unapplied + "; " : "") + note;
   };
+  bool has_pending_options = false;
   if (reload.changes_routes && !task_.is_stopping()) {
     if (task_.reload.is_changing_routes())
       return {RenewState::kRunning, "waiting for the proxies to confirm the routes"};
     const RouteChange::Outcome& routes = task_.reload.route_outcome();
     if (!routes.fault.empty()) report.route_fault = routes.fault;
     add(routes.note);
+    has_pending_options = routes.has_pending_options;
     if (report.state == RenewState::kFailed && task_.reload.keeps_protection())
       add("the new auth or allow stays in force beside the former one, until you undo it in the file and reload");
   }
   if (report.state == RenewState::kFailed) return report;
-  report.applied = reload.applied;
+  std::vector<std::string> applied = reload.applied;
+  if (has_pending_options && std::erase(applied, "task.route_option") > 0) {
+    add("if the backend has other tasks, the change of task.route_option may be pending and untested: reload them "
+        "too, or it applies with no probation when they stop");
+  }
+  report.applied = config::joined_keys(applied);
+  if (!applied.empty() && !reload.removed.empty())
+    *report.applied += " (without " + config::abridged(config::joined_keys(reload.removed)) + ")";
   add(reload.unapplied);
   return report;
 }

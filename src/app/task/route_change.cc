@@ -124,6 +124,7 @@ std::string RouteChange::obstacle_in(const admin::SidecarReport& report) const {
 void RouteChange::note_remains(const admin::SidecarReport& report) {
   if (!report.proposal) return;
   if (report.proposal->has_pending_options) {
+    outcome_.has_pending_options = true;
     add_note(outcome_.note,
              "former route options still apply while other tasks have them, or until the proxy has run for a minute");
   }

@@ -20,8 +20,9 @@ class RouteChange {
  public:
   using Backends = std::vector<config::TaskBackend>;
   struct Outcome {
-    std::string fault;  // This says why a proxy would refuse the routes, or has not confirmed them.
-    std::string note;   // This says what of the former routes still applies.
+    std::string fault;                 // This says why a proxy would refuse the routes, or has not confirmed them.
+    std::string note;                  // This says what of the former routes still applies.
+    bool has_pending_options = false;  // True if a proxy still applies other options than the task's.
   };
 
   /// `is_served` returns true if the proxies should know the task as ready. `on_idle` is called when is_busy() becomes

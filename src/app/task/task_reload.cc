@@ -201,7 +201,7 @@ void TaskReload::on_route_fault(const std::string& fault) {
 
 void TaskReload::apply() {
   if (wanted_.errors.empty()) {
-    result_.applied = config::joined_keys(changes_between(task_.file.in_force(), wanted_).taken);
+    result_.applied = changes_between(task_.file.in_force(), wanted_).taken;
     last_read_ = proposed_;
     describe_variables();
   }
@@ -216,10 +216,7 @@ void TaskReload::apply() {
 void TaskReload::describe_variables() {
   const std::vector<std::string>& before = parts_.config.worker.inherited;
   const config::Worker& wanted = wanted_.config.worker;
-  if (const auto names = task::removed_variables(before, wanted.inherited);
-      !names.empty() && !result_.applied.empty()) {
-    result_.applied += " (without " + config::abridged(config::joined_keys(names)) + ")";
-  }
+  result_.removed = task::removed_variables(before, wanted.inherited);
   if (const auto names = task::overridden_changes(before, wanted.inherited, wanted.env); !names.empty()) {
     result_.unapplied.append(result_.unapplied.empty() ? "" : "; ");
     result_.unapplied += "worker.env overrides the unit's " + config::abridged(config::joined_keys(names));

@@ -25,8 +25,9 @@ class TaskReload {
   struct Result {
     std::string refusal{};  // If this is not empty, nothing has changed.
     std::string fix{};
-    std::string applied{};    // These are the keys of the changed settings.
-    std::string unapplied{};  // This says what stays as it was.
+    std::vector<std::string> applied{};  // These are the keys of the changed settings.
+    std::vector<std::string> removed{};  // These are the names of the variables that the worker loses.
+    std::string unapplied{};             // This says what stays as it was.
     bool changes_routes = false;
   };
   struct Request {

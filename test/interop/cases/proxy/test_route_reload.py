@@ -280,6 +280,16 @@ def test_a_reload_changes_the_routes_of_one_task_after_another(scene):
     load.finish()
 
 
+@test(seconds=90)
+def test_a_reload_says_that_an_option_waits_for_the_other_task(scene):
+    proxy = Proxy(scene)
+    tasks = [serving_task(scene, proxy, f"web-{number}", "web.test", backend="web") for number in (1, 2)]
+    said = reload_with(tasks[0], says=["pending and untested"], route_option=["response_header=X-Tag: 1"])
+    check("changes in force" not in said and "x-tag" not in proxy.client.get("web.test").headers, said)
+    reload_with(tasks[1], route_option=["response_header=X-Tag: 1"])
+    check(proxy.client.get("web.test").headers["x-tag"] == "1", "the option is not in force")
+
+
 @test(seconds=60)
 def test_a_reload_changes_the_routes_of_an_attached_server_and_sighup_does_too(scene):
     proxy, port = Proxy(scene), free_port()
