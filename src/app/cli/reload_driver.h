@@ -20,4 +20,8 @@ namespace shoal::app {
 [[nodiscard]] cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
                                       const std::function<config::Loaded()>& configured);
 
+/// Returns the names of this command's variables that the process `pid` did not get with these values at its start.
+/// The list is empty if that process hides its variables, or belongs to another unit.
+[[nodiscard]] std::vector<std::string> variables_changed_since_start(pid_t pid);
+
 }  // namespace shoal::app

@@ -15,6 +15,8 @@
 #include "cli/renew/renew_order.h"
 #include "cli/renew/renew_rotation.h"
 #include "cli/tasks/task_choice.h"
+#include "config/limits.h"
+#include "config/settings_file.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "reactor/process/subprocess.h"
@@ -328,6 +330,12 @@ class OneRenewal {
     if (!report.applied.value_or("").empty()) add("changes in force: " + *report.applied);
     if (report.unapplied) add(*report.unapplied);
     if (run_.variables && !report.applied) {
+      if (!run_.changed_variables.empty()) {
+        end(RenewResult::kUnknown, "the task runs an older shoal, so its worker has not got the changed variables: " +
+                                       config::abridged(config::joined_keys(run_.changed_variables)));
+        report.fix = "restart the task";
+        return;
+      }
       add("the task runs an older shoal, which applies a changed command, variable or route only at a restart");
     }
     end(result, note);

@@ -28,6 +28,8 @@ struct RenewRun {
   std::string unit_directory{};
   // In a service manager's reload, these are the variables of the task's unit. See admin::RenewRequest::variables.
   std::optional<std::string> variables{};
+  // These are the names of the unit's variables that the task did not get with these values at its start.
+  std::vector<std::string> changed_variables{};
 };
 
 /// Prints a line for each step, unless the format is JSON.

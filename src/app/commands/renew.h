@@ -122,6 +122,7 @@ inline int run(const Options& options, CommandContext& context) {
     if (reactor::environment_variable("MAINPID") == std::to_string(pid)) {
       // systemd runs this command in the unit's WorkingDirectory, which is the root unless the unit names another one.
       if (const std::string directory = reactor::real_path("."); directory.size() > 1) how.unit_directory = directory;
+      how.changed_variables = variables_changed_since_start(pid);
       reactor::give_dynamic_user_a_home();  // The task has done the same.
       how.variables = admin::encode_variables(reactor::environment());
     }

@@ -290,6 +290,16 @@ def test_a_reload_says_that_an_option_waits_for_the_other_task(scene):
     check(proxy.client.get("web.test").headers["x-tag"] == "1", "the option is not in force")
 
 
+@test(seconds=90, home="extra", needs_released=True)
+def test_a_reload_fails_if_a_released_task_keeps_a_variable(scene):
+    site = Site(scene, "")
+    task = site.proxy.wait_serving(released.start(site.task("a"), released.program_of("d92c2c1a")))
+    started = pathlib.Path(f"/proc/{task.pid}/environ").read_text(encoding="utf-8")
+    variables = dict(variable.split("=", 1) for variable in started.split("\0") if variable)
+    reload_unit(task, 1, ["changed variables: SECRET", "restart the task"], **variables, SECRET="new")
+    reload_unit(task, says=["older shoal"], **variables)
+
+
 @test(seconds=60)
 def test_a_reload_changes_the_routes_of_an_attached_server_and_sighup_does_too(scene):
     proxy, port = Proxy(scene), free_port()
