@@ -276,15 +276,27 @@ class ShareReport {
                " is rolled back and still gets requests, because no other task can serve",
            "start tasks of a good version");
     }
-    const share::Share* const whole = rule_.whole();
-    if (whole != nullptr && healthy_[share::kOthers] > 0 &&
-        share::DeploymentRecord(found_->census.memory().deployment).is_unjudged(*whole)) {
-      out_.unjudged = share::tag_text(*whole);
-    }
+    note_unjudged();
     if (const std::uint64_t before = found_->tasks_before_rollback(serving, rolled_back); before > 0) {
       warn("after the rollback, " + std::string(sidecar::few_tasks_text(serving, before).view()),
            "start more tasks of the good version");
     }
+  }
+
+  /// Names the version that has a share without having passed its probation, if another one could still take over.
+  void note_unjudged() {
+    const share::DeploymentRecord record(found_->census.memory().deployment);
+    const share::Share* unjudged = nullptr;
+    bool has_way_back = healthy_[share::kOthers] > 0;
+    for (share::Side side = 0; side < rule_.shares.size(); ++side) {
+      if (rule_.shares[side].amount == 0) continue;
+      if (record.is_unjudged(rule_.shares[side])) {
+        unjudged = &rule_.shares[side];
+      } else {
+        has_way_back = has_way_back || healthy_[side] > 0;
+      }
+    }
+    if (unjudged != nullptr && has_way_back) out_.unjudged = share::tag_text(*unjudged);
   }
 
   void note_vacancies() {

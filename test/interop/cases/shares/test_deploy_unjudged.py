@@ -1,5 +1,6 @@
 """Tests deployments that end before requests have judged the new version, and the runs that finish them."""
 import os
+import re
 import signal
 
 from rig import POOL, check, test, wait_until
@@ -55,6 +56,18 @@ def test_unjudged_a_deploy_during_a_maintenance_keeps_the_way_back(scene):
     service.deploy("version=v2", background(bad), says=["the old tasks stand by", "deployed version=v2"])
     run(service.sidecar, f"ready --backend {POOL}")
     check_repetition_switches_back(service, old, bad)
+
+
+@test(seconds=90)
+def test_unjudged_a_version_that_undecided_steps_leave_with_a_part_of_the_requests_is_reported(scene):
+    service = behind_a_proxy(scene)
+    start_old_task(service)
+    deploying = service.begin("version=v2 --steps 50,100 --hold 60s", background(service.task("new", "v2")))
+    wait_until(lambda: re.search("version=v2 +50%", ask(service.sidecar, "share")[1]), 30, "the first step")
+    deploying.kill()
+    deploying.wait()
+    wait_until(lambda: "version=v2 has not passed its probation" in str(service.sidecar.get("/v1/findings")), 20,
+               "the finding")
 
 
 @test(seconds=90)
