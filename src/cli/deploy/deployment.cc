@@ -479,7 +479,9 @@ DeployStep Deployment::stop_old() {
   enter(Phase::kStoppingOld);
   has_verdict_ = true;
   if (!options_.keeps_old && !why_keep_old_.empty() && count_where(tasks_, is_healthy_old_task) > 0) {
-    tell("note", why_keep_old_ + "; " + rollback_command() + " returns to them");
+    tell("note", "the old tasks keep running, because " + why_keep_old_ +
+                     "; if it is meant to, repeat this command to stop them; " + rollback_command() +
+                     " returns to them");
   } else if (!options_.keeps_old) {
     for (std::string& note : old_.choose(tasks_)) tell("note", std::move(note));
   }
@@ -492,11 +494,14 @@ DeployStep Deployment::stop_old() {
   return {.kind = DeployStep::Kind::kStopTasks, .tasks = old_.chosen(), .mark = mark};
 }
 
-/// The new version is not at fault, so the deployment succeeds. But the old tasks are the only way back, so they stay,
-/// and the record says that the version has still to be judged.
+/// The old tasks are the only way back, so they stay, and the record says that the version has still to be judged.
+/// The new version is not at fault, so the deployment succeeds. It must not with --keep-old, because the caller then
+/// takes a success as leave to stop the old tasks.
 DeployStep Deployment::keep_untested(const std::string& cause, const std::string& when) {
-  tell("note", cause + ", so the old tasks stand by. " + when + ", run this command again to judge the new tasks" +
-                   (options_.keeps_old ? "" : " and stop the old ones") + "; " + rollback_command() +
+  const std::string again = when + ", run this command again to judge the new tasks";
+  if (options_.keeps_old)
+    return finish(kExitTemporary, "unfinished", cause + ", so keep both versions running. " + again);
+  tell("note", cause + ", so the old tasks stand by. " + again + " and stop the old ones; " + rollback_command() +
                    " returns to the old version");
   return finish(0, "done", "deployed " + tag() + " on " + tasks_text(count_where(tasks_, is_serving_new_task)));
 }
@@ -513,6 +518,11 @@ DeployStep Deployment::after_stop() {
   const std::vector<std::string> restarted = watch_ ? old_.restarted(tasks_, *watch_) : std::vector<std::string>();
   if (has_stopped && restarted.empty() && !has_held(true, StartWatch::kJoinTime)) return {};
   if (options_.keeps_old && count_where(tasks_, is_healthy_old_task) > 0) {
+    if (!why_keep_old_.empty()) {
+      return finish(kExitTemporary, "unfinished",
+                    why_keep_old_ + ", so keep both versions running. If it is meant to, repeat this command; " +
+                        rollback_command() + " returns to the old version");
+    }
     tell("note", "the old tasks stand by; " + rollback_command() + " returns to them");
   } else if (!restarted.empty()) {
     tell("note", "old tasks were started again and stand by (" + first_few_text(restarted) +

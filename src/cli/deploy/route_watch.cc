@@ -58,8 +58,7 @@ std::vector<std::string> RouteWatch::on_snapshot(Instant now, const DeploySnapsh
 
 std::string RouteWatch::why_keep_old() const {
   if (!refusals_.is_suspected()) return {};
-  return "the old tasks keep running, because the new protection or limit may turn clients away (" +
-         refusals_.evidence() + "); if it is meant to, repeat this command to stop them";
+  return "the new protection or limit may turn clients away (" + refusals_.evidence() + ")";
 }
 
 std::vector<std::string> RouteWatch::added_routes(const admin::RouteList& routes) const {

@@ -26,7 +26,7 @@ def roll_back_a_wrong_allow(site):
     time.sleep(0.5)
     visitors.finish("v1")
     visitors = Visitors(site)
-    site.deploy("version=v2 --keep-old", says=["the protection is tightened", f"{APP} now has {WRONG_ALLOW}"])
+    site.deploy("version=v2 --keep-old", None, (0, 75), ["the protection is tightened", f"{APP} now has {WRONG_ALLOW}"])
     visitors.finish("v1", 403)
     site.deploy("--rollback", says=["the protection is loosened", f"{APP} now has no protection"])
     site.expect({APP: "v1"})
@@ -51,7 +51,7 @@ def test_a_deployment_says_that_its_protection_turns_most_clients_away(scene):
     site = Site(scene)
     site.start("v1")
     visitors = Visitors(site)
-    site.deploy("version=v2 --keep-old", site.task("v2", WRONG_ALLOW), says=["seems to turn most clients away"])
+    site.deploy("version=v2 --keep-old", site.task("v2", WRONG_ALLOW), 75, ["seems to turn most clients away"])
     visitors.finish("v1", 403)
 
 
@@ -334,7 +334,7 @@ def test_a_failed_renewal_does_not_bring_back_a_rolled_back_allow(scene):
     # Each worker keeps a copy of the mode with which it has started.
     script = f"cp {program} {program}.$$; exec {PYTHON} {PROGRAMS}/release_worker.py v1 {program}.$$"
     site.start("v1", worker={"command": ["/bin/sh", "-c", script], "socket": "auto"})
-    site.deploy("version=v2 --keep-old --probation 1s", site.task("v2", WRONG_ALLOW))
+    site.deploy("version=v2 --keep-old --probation 1s", site.task("v2", WRONG_ALLOW), (0, 75))
     site.deploy("--rollback")
     site.expect({APP: "v1"})
     visitors = Visitors(site)

@@ -41,7 +41,7 @@ def test_evidence_with_keep_old_sticky_clients_stay_and_the_next_run_judges_the_
     command = background(service.task("bad", "v2", "status=500"))
     with StickyClient(service.port) as client:
         client.wait_for("old")
-        service.deploy("version=v2 --probation 4s --keep-old", command, says=["kept version=v2 from being tested"])
+        service.deploy("version=v2 --probation 4s --keep-old", command, 75, ["kept version=v2 from being tested"])
         check(client.last == (200, "old"), f"the client has got {client.last}")
         check("version=v2 has not passed its probation" in str(service.sidecar.get("/v1/findings")), "the finding")
         run(service.sidecar, f"share {POOL} version=v2 100% --move-clients")

@@ -59,6 +59,17 @@ def test_unjudged_a_deploy_during_a_maintenance_keeps_the_way_back(scene):
 
 
 @test(seconds=90)
+def test_unjudged_with_keep_old_only_a_tested_version_gives_the_success_on_which_a_script_stops_the_old_one(scene):
+    service = behind_a_proxy(scene)
+    start_old_task(service)
+    command = background(service.task("new", "v2"))
+    run(service.sidecar, f"maint --backend {POOL}")
+    service.deploy("version=v2 --keep-old", command, 75, ["keep both versions running"])
+    run(service.sidecar, f"ready --backend {POOL}")
+    service.deploy("version=v2 --keep-old", command)
+
+
+@test(seconds=90)
 def test_unjudged_a_version_that_undecided_steps_leave_with_a_part_of_the_requests_is_reported(scene):
     service = behind_a_proxy(scene)
     start_old_task(service)

@@ -29,12 +29,13 @@ def begin(member, *words):
 
 def end(command, code=0, says=()):
     """Waits for the command, checks its exit code and returns its stdout. Each string in `says` must appear on stdout
-    or stderr."""
+    or stderr. `code` may be a tuple of the codes that are right."""
+    codes = code if isinstance(code, tuple) else (code,)
     try:
         out, errors = command.communicate(timeout=50)
     finally:
         command.kill()
-    check(command.returncode == code and all(words in out + errors for words in says),
+    check(command.returncode in codes and all(words in out + errors for words in says),
           f"{command.args[1:-2]} ended with {command.returncode}; wanted {code} and {says}: {out}{errors}")
     return out
 

@@ -81,8 +81,8 @@ class Steps:
         new = site.new_version(route_option=["allow=192.0.2.0/24"])
         self._clients.allow(f"during the deployment of {new.name}", old.build, own_statuses=(403,))
         result = site.deploy(new, "--keep-old")
-        if result.code == 0:  # The workers get no traffic, so they pass the probation.
-            self._conclude(result, 0, own_statuses=(403,))
+        if result.code in (0, 75):  # The workers get no traffic, so they do not fail the probation.
+            self._conclude(result, result.code, own_statuses=(403,))
             self._clients.allow("during the rollback", old.build, own_statuses=(403,))
             self._conclude(site.run(f"deploy {APP} --rollback"), 0, old.build)
         else:
