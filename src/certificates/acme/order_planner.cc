@@ -140,6 +140,7 @@ OrderPlanner::OrderPlanner(const config::Config& settings, std::int64_t now_ms, 
 void OrderPlanner::end_waits() {
   news_ = News::kHangup;
   paused_until_ms_ = account_failed_ms_ = asks_from_ms_ = 0;
+  for (auto& [name, stale] : stale_arrivals_) stale.retry_at_ms = 0;
 }
 
 void OrderPlanner::prepare(std::int64_t now_ms, OrderBook& book) const {
@@ -186,13 +187,24 @@ std::int64_t OrderPlanner::may_begin_at_ms(std::int64_t now_ms, const OrderBook&
                    attempt.retry_at_ms, hour_has_room_at_ms(attempt.failed_ms, kFailedValidationsPerHour)});
 }
 
+std::int64_t OrderPlanner::stale_wait_ends_ms(std::int64_t now_ms, std::string_view name) const {
+  const auto found = stale_arrivals_.find(name);
+  // The wait also ends when the clock is set back.
+  if (found == stale_arrivals_.end() || now_ms < found->second.last_ms) return 0;
+  const StaleArrivals& stale = found->second;
+  const std::int64_t end_ms =
+      std::max(stale.retry_at_ms, allowance_at(settings_.server).has_room_at_ms(stale.repaid_at_ms));
+  return end_ms > now_ms ? end_ms : 0;
+}
+
 std::int64_t OrderPlanner::order_at_ms(std::int64_t now_ms, const Holdings& holdings, const OrderBook& book,
                                        const std::string& name) const {
   const CertificateNeeds all = needs(holdings, book);
   if (all.leaves_it_to_wildcard(name, now_ms)) return kNeverMs;
   const std::int64_t allowed_ms = allowance_at(settings_.server).has_room_at_ms(book.attempt_of(name).repaid_at_ms);
-  return std::max(
-      {all.of_stored(name).at_ms, all.covered_until_ms(name), allowed_ms, may_begin_at_ms(now_ms, book, name)});
+  const std::int64_t stale_ms = holdings.find(name) == nullptr ? 0 : stale_wait_ends_ms(now_ms, name);
+  return std::max({all.of_stored(name).at_ms, all.covered_until_ms(name), allowed_ms, stale_ms,
+                   may_begin_at_ms(now_ms, book, name)});
 }
 
 bool OrderPlanner::needs_order(std::int64_t now_ms, const Holdings& holdings, const OrderBook& book,
@@ -308,6 +320,7 @@ void OrderPlanner::on_issued(std::int64_t now_ms, const OrderStep& step, const C
   const bool is_timely =
       (step.reason == Reason::kDue || step.reason == Reason::kAdvised) && issued.renew_at_ms() > now_ms;
   if (!is_timely || is_lets_encrypt(settings_.server)) use_allowance(now_ms, settings_.server, attempt);
+  back_off_if_stale(now_ms, step.name, issued);
   const auto before = book.origins.find(step.name);
   if (before == book.origins.end() || before->second.server != settings_.server) attempt.first_ms = now_ms;
   book.origins[step.name] = {.not_after_ms = issued.not_after_ms,
@@ -318,6 +331,22 @@ void OrderPlanner::on_issued(std::int64_t now_ms, const OrderStep& step, const C
   general_failure_ = {};
   general_failures_ = 0;
   paused_until_ms_ = account_failed_ms_ = 0;
+}
+
+void OrderPlanner::back_off_if_stale(std::int64_t now_ms, const std::string& name, const Certificate& issued) {
+  if (issued.renew_at_ms() > now_ms) {
+    stale_arrivals_.erase(name);
+    return;
+  }
+  StaleArrivals& stale = stale_arrivals_[name];
+  if (now_ms < stale.last_ms) stale = {};
+  // A very short certificate can be due because its order was slow, so no wait exceeds half of the lifetime.
+  const std::int64_t wait_ms = std::min(to_ms(wait_after(2 * stale.count, kFirstRetry, kLongestRetry)),
+                                        (issued.not_after_ms - issued.not_before_ms) / 2);
+  stale.count = std::min(stale.count + 1, 1000U);
+  stale.last_ms = now_ms;
+  stale.retry_at_ms = now_ms + wait_ms;
+  allowance_at(settings_.server).use(now_ms, stale.repaid_at_ms);
 }
 
 void OrderPlanner::on_failed(std::int64_t now_ms, const OrderOutcome& outcome, OrderBook::Attempt& attempt, Rng& rng) {

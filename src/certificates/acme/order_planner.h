@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -75,6 +76,8 @@ class OrderPlanner {
                                          const std::string& name) const;
   /// Returns when the back-off, the limits and the authority allow another attempt for the name.
   [[nodiscard]] std::int64_t may_begin_at_ms(std::int64_t now_ms, const OrderBook& book, std::string_view name) const;
+  /// Returns until when the name waits because its last certificate was already due when it arrived, or else 0.
+  [[nodiscard]] std::int64_t stale_wait_ends_ms(std::int64_t now_ms, std::string_view name) const;
   /// Returns the failure that holds up all orders of this proxy. Its text is empty if there is none.
   [[nodiscard]] const OrderFailure& general_failure() const { return general_failure_; }
   /// Returns false if a new account has been tried recently, and no order has succeeded since.
@@ -88,8 +91,17 @@ class OrderPlanner {
  private:
   enum class News : std::uint8_t { kNone, kStart, kHangup };
 
+  /// StaleArrivals describes a name's latest certificates, if they were already due when they arrived.
+  struct StaleArrivals {
+    std::uint32_t count = 0;
+    std::int64_t last_ms = 0;
+    std::int64_t retry_at_ms = 0;
+    std::int64_t repaid_at_ms = 0;  // This has the same meaning as in OrderBook::Attempt.
+  };
+
   [[nodiscard]] CertificateNeeds needs(const Holdings& holdings, const OrderBook& book) const;
   void on_issued(std::int64_t now_ms, const OrderStep& step, const Certificate& issued, OrderBook& book);
+  void back_off_if_stale(std::int64_t now_ms, const std::string& name, const Certificate& issued);
   void on_failed(std::int64_t now_ms, const OrderOutcome& outcome, OrderBook::Attempt& attempt, Rng& rng);
 
   const config::Acme& settings_;
@@ -98,6 +110,9 @@ class OrderPlanner {
   const bool sees_files_late_;
   News news_ = News::kStart;
   std::set<std::string, std::less<>> requested_;
+  // The usual cause is that this machine's clock is ahead. The book cannot hold these records, because another proxy
+  // with the right clock drops what lies in its future.
+  std::map<std::string, StaleArrivals, std::less<>> stale_arrivals_;
   // A general failure may concern only this proxy, for example its network, so it is not shared through the book.
   OrderFailure general_failure_;
   std::uint32_t general_failures_ = 0;

@@ -151,6 +151,29 @@ TEST_CASE_FIXTURE(Orders, "Certificates that are due at once are ordered less an
   CHECK(wait() == 1h);
 }
 
+TEST_CASE_FIXTURE(Orders, "A proxy whose clock is ahead backs off, even if another proxy drops its records") {
+  config.acme.server = kLetsEncrypt;
+  restart();
+  backdated = 100 * kDay;
+  for (const Duration time : {1min, 4min, 16min, 64min}) {
+    run(issued());
+    book.forget_around(now_ms - to_ms(backdated));
+    CHECK(wait() == time);
+  }
+  SUBCASE("SIGHUP ends the wait, but the limit holds") {
+    hang_up();
+    CHECK(wait() == 0s);
+    run(issued());
+    book.forget_around(now_ms - to_ms(backdated));
+    hang_up();
+    CHECK(wait() > 32h);
+  }
+  SUBCASE("the wait ends when the clock is corrected") {
+    now_ms -= to_ms(backdated);
+    CHECK(until_order() == 60 * kDay);
+  }
+}
+
 TEST_CASE_FIXTURE(Orders, "On a network file system, a certificate that was just issued has time to appear") {
   restart(true);
   run(issued());
