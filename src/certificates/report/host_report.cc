@@ -17,14 +17,20 @@ std::string source_of(const HostFacts& facts, bool is_ordered, const config::Con
   return facts.file.starts_with(proxy::Files(config.proxy.dir).local_certificates + "/") ? "local" : "file";
 }
 
+std::string fix_while_waiting(const OrderReport::Name& order) {
+  return "wait until " + moment_text(order.order_at_ms) +
+         (order.awaits_unfinished ? ", when its unfinished order is repeated"
+                                  : ", when the limits on orders allow the next one");
+}
+
+std::string clock_fix(std::int64_t now_ms) { return "check this machine's clock, which shows " + moment_text(now_ms); }
+
 void judge_missing(const HostFacts& facts, const OrderReport::Name* order, const config::Config& config,
                    std::int64_t now_ms, CertificateRow& row) {
   row.state = CertificateState::kMissing;
   row.fault = "the proxy has no certificate for this host";
   if (order != nullptr && order->needs_order && !order->is_running && order->order_at_ms > now_ms) {
-    row.fix = "wait until " + moment_text(order->order_at_ms) +
-              (order->awaits_unfinished ? ", when its unfinished order is repeated"
-                                        : ", when the limits on orders allow the next one");
+    row.fix = fix_while_waiting(*order);
   } else if (IpAddress::parse(facts.host) && facts.has_other_default && !(order != nullptr && order->needs_order)) {
     row.fault = "clients of an address get the default certificate, which does not name this one";
     row.fix = "if they verify the name, make a certificate with this address the default";
@@ -125,8 +131,14 @@ CertificateRow describe_host(const HostFacts& facts, const OrderReport& orders, 
   facts.served == nullptr ? judge_missing(facts, order, config, now_ms, row) : judge_served(facts, now_ms, row);
   if (row.source == "local" && facts.served != nullptr) row.renews_ms = facts.served->renew_at_ms();
   if (order == nullptr) return row;
-  if (row.source == "acme" && facts.served != nullptr && row.fails_clients() && order->needs_order) {
-    row.fix = "wait a moment, because a new one is on its way";
+  const bool is_ordered_one = row.source == "acme" && facts.served != nullptr;
+  if (is_ordered_one && order->was_due_on_arrival) {
+    row.fix = clock_fix(now_ms) + "; the next order is at " + moment_text(order->order_at_ms);
+  } else if (is_ordered_one && now_ms < facts.served->not_before_ms) {
+    row.fix = clock_fix(now_ms);
+  } else if (is_ordered_one && row.fails_clients() && order->needs_order) {
+    row.fix = order->is_running || order->order_at_ms <= now_ms ? "wait a moment, because a new one is on its way"
+                                                                : fix_while_waiting(*order);
   } else if (row.source == "acme" && row.state == CertificateState::kUntrusted) {
     row.fix = "if acme.server is a staging server, change it; if it is a private CA, name its root in proxy.roots_file";
   }
@@ -152,6 +164,10 @@ void add_host_findings(std::span<const CertificateRow> rows, const OrderReport& 
     } else if (has_failed) {
       const std::string what = entry->first == row.host ? "its certificate" : "its wildcard " + entry->first;
       out.push_back({row.host, what + " cannot be ordered: " + row.order_error, what_clients_get(row), row.fix,
+                     row.fails_clients() ? admin::kError : admin::kWarning});
+    } else if (entry != nullptr && entry->second.was_due_on_arrival && row.source == "acme" && row.expires_ms) {
+      out.push_back({row.host, "its new certificate was already due for renewal when it arrived",
+                     "the proxy keeps ordering it, which uses up the authority's limits", row.fix,
                      row.fails_clients() ? admin::kError : admin::kWarning});
     } else if (row.fails_clients()) {
       out.push_back(verdict_finding(row, config));

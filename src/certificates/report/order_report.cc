@@ -37,6 +37,7 @@ OrderReport report_orders(std::int64_t now_ms, const OrderPlanner& planner, cons
     order.needs_order = planner.needs_order(now_ms, holdings, book, name);
     order.is_requested = planner.is_requested(name);
     order.order_at_ms = planner.order_at_ms(now_ms, holdings, book, name);
+    order.was_due_on_arrival = order.needs_order && planner.stale_wait_ends_ms(now_ms, name) != 0;
     order.awaits_unfinished =
         attempt.count > 0 && attempt.failure.text.empty() && order.order_at_ms == attempt.retry_at_ms;
     if (order.needs_order || attempt.at_ms > now_ms - to_ms(kNeedlessFailureShown)) order.failure = attempt.failure;

@@ -22,6 +22,7 @@ struct OrderReport {
     // This is what keeps the name from its new certificate. A general failure may have been met with another name.
     OrderFailure failure{};
     std::int64_t order_at_ms = kNeverMs;  // This is kNeverMs if the name leaves its order to a wildcard.
+    bool was_due_on_arrival = false;      // The name waits because its last certificate was already due when it came.
   };
 
   /// Returns the entry of the name that gets ordered for `host`, which may be a wildcard, or null if there is none.

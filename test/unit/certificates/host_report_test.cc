@@ -81,6 +81,29 @@ TEST_CASE_FIXTURE(Hosts, "An ordered certificate that is not trusted points to a
   CHECK(contains(row({"a.test", &certificate, &untrusted, "/acme/certificates/a.test.crt"}).fix, "acme.server"));
 }
 
+TEST_CASE_FIXTURE(Hosts, "A certificate that was due when it arrived points to the clock") {
+  config.acme.email = "ops@a.test";
+  orders.names["a.test"] = {.needs_order = true, .order_at_ms = 3 * kDayMs, .was_due_on_arrival = true};
+  for (const bool has_expired : {false, true}) {
+    if (has_expired) certificate.not_after_ms = kDayMs + 1;
+    const auto found = findings({row({"a.test", &certificate, &accepted, "/acme/certificates/a.test.crt"})}).at(0);
+    CHECK(contains(found.fix, "clock, which shows 1970-01-03"));
+    CHECK(found.severity == (has_expired ? admin::kError : admin::kWarning));
+  }
+}
+
+TEST_CASE_FIXTURE(Hosts, "A new certificate is promised only if its order can begin, and an early one needs none") {
+  config.acme.email = "ops@a.test";
+  const auto fix = [&] { return row({"a.test", &certificate, &accepted, "/acme/certificates/a.test.crt"}).fix; };
+  orders.names["a.test"] = {.needs_order = true, .order_at_ms = 0};
+  certificate.not_after_ms = kDayMs + 1;
+  CHECK(contains(fix(), "on its way"));
+  orders.names["a.test"].order_at_ms = 3 * kDayMs;
+  CHECK(contains(fix(), "wait until 1970-01-04"));
+  certificate = {{"a.test"}, 3 * kDayMs, 13 * kDayMs};
+  CHECK(contains(fix(), "clock, which shows 1970-01-03"));
+}
+
 TEST_CASE_FIXTURE(Hosts, "A failed order is only a warning while the host has a valid certificate") {
   fail("a.test", Cause::kNoConnection);
   CHECK(findings({row({"a.test", &certificate, &accepted})}).at(0).severity == admin::kWarning);
