@@ -28,6 +28,14 @@ std::string phrase_for(const admin::TokenRow& token) {
   return "the token " + token.id + " (" + plain_text(subject) + ")";
 }
 
+/// Returns what to add to the fix that a refusal's reason includes. A proxy cannot tell an expired token from a clock
+/// of its own that is ahead, because no message carries its sender's present time.
+std::string clock_fix_for(const Peer* refused, std::int64_t unix_seconds) {
+  if (refused == nullptr || !has_expired(refused->identity.grant, unix_seconds)) return {};
+  return "if the token should not have expired yet, correct this proxy's clock, which shows " +
+         std::string(utc_text(unix_seconds, '-', ' ').view()) + " UTC";
+}
+
 }  // namespace
 
 admin::TokenRow describe_token(const Grant& grant, const Ledger& ledger, std::int64_t unix_seconds) {
@@ -118,7 +126,8 @@ void TokenReport::add_refusal_findings(std::vector<admin::Finding>& out) const {
                                : "the " + std::string(word_for(first->of)) + " " + plain_text(first->node)) +
                        more,
                    (reports_only ? "--require-token would refuse it: " : "it was refused: ") + first->reason,
-                   "`shoal token list` shows all refusals", "",
+                   "`shoal token list` shows all refusals",
+                   clock_fix_for(guard_.roster().named(first->node), unix_seconds_),
                    is_command && !reports_only ? admin::kInfo : admin::kWarning});
   }
   if (!reports_only) return;

@@ -340,6 +340,8 @@ def test_an_expired_token_keeps_its_running_tasks_across_a_restart_of_the_proxy(
     wait_until(lambda: proxy.tokens()[operator.id]["state"] == "expired", 20, "the expiry", every=0.2)
     late = token_task(scene, "late", token)
     wait_told(late, f"{token.id} has expired")
+    refusal, _ = doctor.wait_for(proxy, f"it was refused: the token {token.id} has expired")
+    check("this proxy's clock" in refusal["fix"], f"the finding does not name the clock: {refusal}")
     Commands(SHOAL_TOKEN=operator.text).run("drain web-1", None, [f"{operator.id} has expired"])
     for shoal in (proxy, web):
         check(doctor.wait_for(shoal, f"{token.id}.* it has expired at")[0]["severity"] == "error", "it is no error")
