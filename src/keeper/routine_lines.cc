@@ -30,6 +30,10 @@ constexpr std::array kRoutineMessages = {
     RoutineMessage{"Former worker ", " exited with code 0 "},
     RoutineMessage{kMasterStops},
     RoutineMessage{"Lua filter 'shoal_meter'", "a request's body exceeds max_body"},
+    // HAProxy 2.6 prints these if a client leaves while its request waits. A script that runs for too long gets the
+    // message "execution timeout", which stays visible.
+    RoutineMessage{"Lua function 'shoal_hold", "': aborting Lua processing on expired timeout."},
+    RoutineMessage{"Lua function 'shoal_await_reload", "': aborting Lua processing on expired timeout."},
     RoutineMessage{"", "New server registered."},
     RoutineMessage{"", "Server deleted."},
     RoutineMessage{"Server ", " (leaving forced "},

@@ -35,6 +35,13 @@ TEST_CASE("a command that misses an exiting worker is routine, and a reload with
   CHECK_FALSE(lines.is_routine("[ALERT]    (7) : Failed to get the sockets from the old process!"));
 }
 
+TEST_CASE("a client that leaves during the hold is routine, and another fault of a script is not") {
+  RoutineLines lines;
+  CHECK(lines.is_routine("[ALERT]    (7) : Lua function 'shoal_hold': aborting Lua processing on expired timeout."));
+  CHECK_FALSE(lines.is_routine("[ALERT]    (7) : Lua function 'own': aborting Lua processing on expired timeout."));
+  CHECK_FALSE(lines.is_routine("[ALERT]    (7) : Lua function 'shoal_hold': execution timeout."));
+}
+
 TEST_CASE("on a single server, an empty backend is routine if a command has emptied it") {
   constexpr std::string_view kEmpty = "[ALERT]    (7) : backend 'a' has no server available!";
   for (const bool is_local : {true, false}) {
