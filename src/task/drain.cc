@@ -81,7 +81,7 @@ Drain::Criteria Drain::criteria(Instant now) const {
   const bool is_confirmed = !witnesses_.uses_etcd && sidecars_ != Sidecars::kCannotConfirm;
   const Evidence usual = is_confirmed ? Evidence::kClear : Evidence::kLikely;
   if (witnesses_.sidecar_unsure) return {usual, Evidence::kOpen, is_decisive_};
-  if (!witnesses_.sidecar_lost) return {usual, usual, is_decisive_};
+  if (!witnesses_.sidecar_lost && !is_reader_lost_) return {usual, usual, is_decisive_};
   // A HAProxy whose sidecar has disappeared keeps sending requests over its existing connections until its health check
   // fails. Until then, every open connection counts as a request.
   return {usual, has_check_failed(now) ? Evidence::kLikely : Evidence::kOpen, is_decisive_};

@@ -249,6 +249,9 @@ TEST_CASE("a stop drops new connections when requests keep coming after the read
     CHECK_FALSE(run.pass(100ms, kEtcdAside, kFresh));
     CHECK_FALSE(run.pass(1s, kEtcdAside, kLong));
     CHECK(run.drain.blocks_connections() == (phase == Phase::kDepart));
+    // Until its health check fails, that HAProxy may send a request on any connection that it has kept.
+    CHECK((run.drain.criteria(run.now).from_others == Evidence::kOpen) == (phase == Phase::kDepart));
+    CHECK(run.drain.criteria(run.now + 6s).from_others == Evidence::kLikely);
     CHECK(run.pass(100ms, kEtcdAside, kIdle) == Outcome::kDrained);
   }
 }
