@@ -164,7 +164,8 @@ def test_memory_limit_is_checked_and_follows_a_reload(scene):
     for value, size in (("300M", 300 << 20), ("off", 0)):
         proxy.change({"proxy": {"memory_limit": value}})
         wait_until(lambda: limit() == size, 20, f"the budget {value}")
-        check(("tune.buffers.limit" in config.read_text()) == bool(size), f"haproxy.cfg does not follow {value}")
+        wait_until(lambda: ("tune.buffers.limit" in config.read_text()) == bool(size), 20,
+                   f"haproxy.cfg to follow {value}")
 
 
 @test(seconds=120)
