@@ -288,7 +288,7 @@ class ShareReport {
     const share::DeploymentRecord record(found_->census.memory().deployment);
     const share::Share* unjudged = nullptr;
     bool has_way_back = healthy_[share::kOthers] > 0;
-    for (share::Side side = 0; side < rule_.shares.size(); ++side) {
+    for (std::size_t side = 0; side < rule_.shares.size(); ++side) {
       if (rule_.shares[side].amount == 0) continue;
       if (record.is_unjudged(rule_.shares[side])) {
         unjudged = &rule_.shares[side];
