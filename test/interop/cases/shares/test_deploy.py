@@ -96,7 +96,8 @@ def test_deploy_with_etcd_alone_stops_the_tasks_on_its_host_and_names_the_others
     traffic = Traffic(service.port, rate=20, seconds=120)
     looping = findable(service.task("looping", "v2", more=LOOPS))
     service.deploy("version=v2", background(looping), 1, ["its worker exited with status 3"])
-    service.deploy("version=v3 --count 1", background(service.task("new", "v3")), says=["stop them yourself if they still run: far"])
+    service.deploy("version=v3 --count 1", background(service.task("new", "v3")),
+                   says=["stop them yourself if they still run: far"])
     check(near.wait(10) == 0 and far.running(), "the wrong tasks were stopped")
     service.check_serves("new")
     check_answers(traffic, "near", "far", "new")
