@@ -7,9 +7,9 @@
 
 #include "app/cli/client/shoal_choice.h"
 #include "app/cli/renew_targets.h"
+#include "app/cli/sidecar_reload.h"
 #include "app/common/process.h"
 #include "base/variables.h"
-#include "config/text.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 #include "reactor/process/worker_sockets.h"
@@ -70,13 +70,11 @@ cli::Outcome reload_by_signal(cli::Format format, pid_t pid, const config::Loade
 }  // namespace
 
 std::vector<std::string> variables_changed_since_start(pid_t pid) {
-  const std::string text = reactor::text_of(pid, "environ");
-  std::vector<std::string> at_start;
-  for (const std::string_view variable : config::split(text, '\0')) at_start.emplace_back(variable);
+  const std::vector<std::string> at_start = environment_of(pid);
   std::vector<std::string> now;
   for (const std::string_view variable : reactor::environment()) now.emplace_back(variable);
   std::vector<std::string> names;
-  if (text.empty() || !are_of_same_unit(now, at_start)) return names;
+  if (at_start.empty() || !are_of_same_unit(now, at_start)) return names;
   for (const std::string& variable : now) {
     if (is_variable_of_one_process(variable_name(variable))) continue;
     if (std::find(at_start.begin(), at_start.end(), variable) == at_start.end())
