@@ -28,8 +28,8 @@ std::string phrase_for(const admin::TokenRow& token) {
   return "the token " + token.id + " (" + plain_text(subject) + ")";
 }
 
-/// Returns what to add to the fix that a refusal's reason includes. A proxy cannot tell an expired token from a clock
-/// of its own that is ahead, because no message carries its sender's present time.
+/// Returns advice about the proxy's clock if the refused task's token has expired, or else an empty string. The proxy
+/// cannot know whether its clock is ahead, because no message carries its sender's present time.
 std::string clock_fix_for(const Peer* refused, std::int64_t unix_seconds) {
   if (refused == nullptr || !has_expired(refused->identity.grant, unix_seconds)) return {};
   return "if the token should not have expired yet, correct this proxy's clock, which shows " +
