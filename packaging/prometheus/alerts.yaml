@@ -177,6 +177,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses the routes of {{ $value }} tasks"
           description: "`shoal servers` shows each task's reason, and `shoal routes` who owns each route."
+  - name: shoal-tokens
+    rules:
+      # Running tasks outlive their token, so nothing else shows the expiry before a task restarts and is refused.
+      - alert: ShoalTokenExpires
+        expr: shoal_token_expiry_time_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "Running tasks use the token {{ $labels.token }}, which expires within 14 days or has expired"
+          description: "A task that starts with an expired token gets no requests. `shoal token list` shows the date."
+      - alert: ShoalTokenRefused
+        expr: shoal_token_refused_tasks > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} tasks lack a token that {{ $labels.instance }} accepts"
+          description: "`shoal doctor` at {{ $labels.instance }} names the tasks and the reason."
   - name: shoal-gossip
     rules:
       - alert: ShoalUnreachable

@@ -104,6 +104,31 @@ tests:
         exp_samples: [{labels: '{alertname="ShoalCertificateExpired",severity="critical"}', value: 1}]
       - {expr: ALERTS, eval_time: 131m, exp_samples: []}
 
+  - name: a token in use is an alert from 14 days before its expiry until its last task has gone
+    interval: 1m
+    input_series:
+      # The first token expires 14 days and 10 minutes after the test's start, and the second one in 90 days.
+      - {series: 'shoal_token_expiry_time_seconds{token="soon"}', values: 1210200x40}
+      - {series: 'shoal_token_expiry_time_seconds{token="later"}', values: 7776000x40}
+      - {series: 'shoal_token_expiry_time_seconds{token="expired"}', values: 0x20 stale}
+    promql_expr_test:
+      - expr: count by (alertname, token) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: [{labels: '{alertname="ShoalTokenExpires",token="expired"}', value: 1}]
+      - expr: count by (alertname, token) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="ShoalTokenExpires",token="soon"}', value: 1}]
+
+  - name: tasks without a suitable token are an alert only if they stay
+    interval: 1m
+    input_series:
+      - {series: 'shoal_token_refused_tasks{instance="recovers"}', values: 0 2 2 0x20}
+      - {series: 'shoal_token_refused_tasks{instance="stuck"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="ShoalTokenRefused",instance="stuck"}', value: 1}]
+
   - name: failed orders, refused files and refused routes are alerts only if they last
     interval: 1m
     input_series:
