@@ -153,7 +153,10 @@ void BackendWatch::look_at(World& world, std::size_t host, const ModelPool& pool
       if (!server.is_at(world.starts()[which].place)) listed[which].elsewhere = &server;
       continue;
     }
-    if (!world.was_told_of(which) && !is_new_sidecar(world)) ++view.unclaimed;
+    if (!world.was_told_of(which) && !is_new_sidecar(world)) {
+      ++view.unclaimed;
+      state.tasks[which].unclaimed_for = world.sidecar_started();
+    }
     if (!server.is_at(world.starts()[which].place)) {
       listed[which].elsewhere = &server;
     } else if (listed[which].server == nullptr || server.weight > 0) {
@@ -164,6 +167,10 @@ void BackendWatch::look_at(World& world, std::size_t host, const ModelPool& pool
     if (world.starts()[which].pool != pool.name) continue;
     TaskView& task = view.tasks.emplace_back(view_task(world, state, which, listed[which]));
     task.gets_requests = task.server != nullptr && pool.sends_requests_to(*task.server);
+    // The server of a silent host stays in the backend's total after its deletion (docs/reference/removal-floor.md).
+    const bool is_deleted = listed[which].server == nullptr && listed[which].elsewhere == nullptr;
+    const bool was_unclaimed = state.tasks[which].unclaimed_for == world.sidecar_started() && !world.was_told_of(which);
+    if (is_deleted && was_unclaimed && state.tasks[which].was_silent) ++view.unclaimed;
   }
   for (BackendChecker* const checker : checkers_) checker->check(world, view);
 }

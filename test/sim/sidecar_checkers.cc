@@ -112,6 +112,20 @@ bool is_operators_doing(const World& world, const ModelServer& server) {
   return server.touched_by_operator != kNever && world.now() - server.touched_by_operator < 50s;
 }
 
+/// Returns how many more lines a second the sidecar may send while servers stand by. It then reads the table every
+/// 250 ms with two lines. Each reading also polls the draining servers, with one line for each and one for all.
+std::size_t lines_for_standby(World& world, std::size_t host) {
+  HaproxyProcess* const live = world.host(host).live();
+  if (!world.options().has_standby()) return 0;
+  std::size_t draining = 0;
+  for (std::size_t i = 0; live != nullptr && i < live->pools().size(); ++i) {
+    for (const ModelServer& server : live->pools()[i].servers) {
+      if (server.in_maintenance() && server.in_flight() > 0) ++draining;
+    }
+  }
+  return 4 * (2 + (draining > 0 ? draining + 1 : 0));
+}
+
 std::string host_text(std::size_t host) { return "HAProxy " + std::to_string(host); }
 
 }  // namespace
@@ -173,7 +187,8 @@ void LineChecker::on_second(World& world) {
   const std::size_t limit = is_quiet_ ? quiet_limit_ : 3000 + nodes * 40;
   for (auto& [host, lines] : in_this_second_) {
     constexpr std::size_t kDrainLines = 24;  // The step, and polls of two lines that back off from 5 ms to 250 ms.
-    const std::size_t allowed = limit + (world.now() < drain_until_[host] ? kDrainLines : 0);
+    const std::size_t allowed =
+        limit + (world.now() < drain_until_[host] ? kDrainLines : 0) + lines_for_standby(world, host);
     if (lines > allowed) world.fail(std::to_string(lines) + " lines in a second to " + host_text(host));
     lines = 0;
   }
@@ -831,8 +846,7 @@ void SidecarCheckers::expect_quiet(World& world, Duration span) {
   const Duration watch = world.options().promised_watch;
   // Looks, probes, and the polls of servers that are kept in maintenance with requests in flight.
   const std::size_t usual = static_cast<std::size_t>(Duration(1s) / watch) * 2 + 26 + world.nodes().size() / 4;
-  // While servers stand by, the sidecar reads the table every 250 ms, with two lines each time.
-  lines_.begin_quiet(usual + (world.options().has_standby() ? 8 : 0));
+  lines_.begin_quiet(usual);
   world.run_for(span);
 }
 

@@ -193,6 +193,10 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     19554,
     // The checker overlooked that an active slot got its weight in the same batch, before the backup lost its own.
     21768,
+    // When computing the removal floor, the checker omitted deleted servers of silent hosts whose version was unknown.
+    24714,
+    // The checker's limit of commands overlooked that each reading of the table also polls the draining servers.
+    28355,
 };
 // clang-format on
 
