@@ -163,6 +163,8 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     15817,
     // The sidecar never asked a backup whether it was reachable, and so kept an unready server in its place.
     44923,
+    // HAProxy accepted a step that it had refused for a long time, and the server's next step still waited for 30 s.
+    32892, 33368,
 
     // ---- bugs in the simulator
 

@@ -20,6 +20,11 @@ void ServerRetry::on_step(Instant now, Step step, std::uint64_t batch, const Ret
   in_doubt_ = in_doubt_ || brings_in(step);
 }
 
+void ServerRetry::on_progress() {
+  if (is_refused() && last_step_ != Step::kNone && refused_in_batch_ < last_batch_) retry_at_once();
+  last_step_ = Step::kNone;
+}
+
 void ServerRetry::on_reconnect() {
   expects_row_ = false;
   on_progress();

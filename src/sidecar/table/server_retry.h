@@ -30,7 +30,8 @@ class ServerRetry {
   /// Records that `step` is being sent in the command batch with the number `batch`.
   void on_step(Instant now, Step step, std::uint64_t batch, const RetryPolicy& policy);
   /// Records that the server's state in HAProxy has changed, so that the next step does not count as a repetition.
-  void on_progress() { last_step_ = Step::kNone; }
+  /// If HAProxy has accepted a step that it refused before, the following step does not wait for the backoff either.
+  void on_progress();
   /// Records that the result of the last step has been read back from HAProxy. Returns the previous value of
   /// `is_in_doubt()`.
   bool on_observed() { return std::exchange(in_doubt_, false); }

@@ -47,6 +47,24 @@ TEST_CASE_FIXTURE(Fixture, "Refusals in a row wait longer each time, up to the l
   CHECK(!retry.must_wait(now));
 }
 
+TEST_CASE_FIXTURE(Fixture, "The backoff after refusals ends when a step is accepted and has changed the server") {
+  for (std::uint64_t batch = 1; batch <= 8; ++batch) {
+    retry.on_step(now, Step::kTakeOut, batch, policy);
+    REQUIRE(retry.begin_refusal(batch));
+    retry.refuse(now, haproxy::Outcome::kRefused, "no", policy);
+  }
+  SUBCASE("A step that was refused in part keeps the backoff") {
+    retry.on_progress();
+    CHECK(retry.must_wait(now + 10s));
+  }
+  SUBCASE("An accepted step lets the next one follow at once") {
+    retry.on_step(now, Step::kTakeOut, 9, policy);
+    CHECK(retry.must_wait(now + 10s));
+    retry.on_progress();
+    CHECK(!retry.must_wait(now));
+  }
+}
+
 TEST_CASE_FIXTURE(Fixture, "Of the refusals in one batch only the first counts") {
   CHECK(retry.begin_refusal(7));
   CHECK(!retry.begin_refusal(7));
