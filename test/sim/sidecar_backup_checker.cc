@@ -33,10 +33,12 @@ void BackupChecker::check_order(World& world, const BackendView& backend) {
     const TaskView& task = backend.tasks[i];
     // A healthy server may be kept in reserve at weight 0. When the serving servers fail, HAProxy skips it and may use
     // a lower-priority backup until the sidecar raises the weight. To tolerate that, start the sidecar's deadline for
-    // such a server only when a backup begins to get requests.
+    // such a server only when a lower-priority backup begins to get requests.
     const bool is_open = task.server != nullptr && task.server->serves();
+    const bool is_passed_over =
+        serving != nullptr && (!task.is_backup() || backup_precedes(world, *task.start, *serving->start));
     const bool is_due =
-        is_eligible_task(task) && (is_open || serving != nullptr || !may_lack_weight(world, *task.start, world.now()));
+        is_eligible_task(task) && (is_open || is_passed_over || !may_lack_weight(world, *task.start, world.now()));
     if (!conditions.is_in_place[i].update(is_due, backend.rounds)) continue;
     if (!task.is_backup()) {
       has_active = true;

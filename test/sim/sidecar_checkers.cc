@@ -68,11 +68,13 @@ std::string quoted(std::string_view line) { return "`" + std::string(line) + "`"
 const ModelServer* server_of(HaproxyProcess& process, const Start& start) {
   const ModelServer* first = process.find(start.pool, start.server);
   if (first == nullptr || !first->is_slot) return first;
+  const ModelServer* taken_out = nullptr;  // Such a slot may be that of an earlier task at the same place.
   for (const ModelServer& server : process.find_pool(start.pool)->servers) {
-    const bool is_there = server.is_at(start.place);
-    if (server.who() == start.server && is_there && (server.serves() || !first->serves())) return &server;
+    if (server.who() != start.server || !server.is_at(start.place) || (!server.serves() && first->serves())) continue;
+    if (!server.in_maintenance() || server.weight > 0) return &server;
+    if (taken_out == nullptr) taken_out = &server;
   }
-  return first;
+  return taken_out != nullptr ? taken_out : first;
 }
 
 /// A slot of the pool is in rotation at that place, whoever it was filled for.
@@ -174,6 +176,11 @@ void LineChecker::on_line(World& world, std::size_t host, haproxy::Stream, std::
   const bool is_marked_slot = server != nullptr && server->is_slot && server->admin != 0 && server->weight > 0;
   if (is_marked_slot && line.takes_out() && has_slot_in_rotation(pool, world.starts()[which].place)) return;
   world.fail("a change although everything is as it should be: " + quoted(text));
+}
+
+/// When a server has drained, the sidecar polls the other draining servers at short intervals again.
+void LineChecker::on_core_event(World& world, const sidecar::Event& event) {
+  if (event.kind == sidecar::EventKind::kServerDrained) drain_until_[event.proxy] = world.now() + 2s;
 }
 
 void LineChecker::begin_quiet(std::size_t limit) {
@@ -362,7 +369,10 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
     if (world.good_since(which) >= world.batch_began(host))
       return;  // The line is older than the word that speaks for it.
     if (puts_on_standby(world, host, start, line)) return;
-    if (line[3] == "weight" && has_backup_slots(world, start) && shown != nullptr && shown->check_down) return;
+    // While there are backups, the sidecar reads the table every 250 ms. The slot's check may have passed since.
+    const bool seems_down =
+        shown != nullptr && (shown->check_down || world.now() - 250ms - bounds_.stale < shown->down_until);
+    if (line[3] == "weight" && has_backup_slots(world, start) && seems_down) return;
     // The same name at another place than the member's has to go; an old process shows it longer.
     bool is_elsewhere = false, is_there_at_all = false;
     world.host(host).each_process([&](HaproxyProcess& process) {

@@ -49,6 +49,7 @@ struct SidecarBounds {
 class LineChecker final : public WorldObserver {
  public:
   void on_line(World& world, std::size_t host, haproxy::Stream stream, std::string_view line) override;
+  void on_core_event(World& world, const sidecar::Event& event) override;
   void on_second(World& world) override;
   /// From now on no change, and so many lines in a second and host, no more.
   void begin_quiet(std::size_t limit);

@@ -165,6 +165,8 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     44923,
     // HAProxy accepted a step that it had refused for a long time, and the server's next step still waited for 30 s.
     32892, 33368,
+    // A server left standby while HAProxy was unreachable. Its task was accepted before the next process had it.
+    45964,
 
     // ---- bugs in the simulator
 
@@ -199,6 +201,16 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     24714,
     // The checker's limit of commands overlooked that each reading of the table also polls the draining servers.
     28355,
+    // The checker's limit of commands overlooked that the polls speed up when one of several servers has drained.
+    53707,
+    // The first backup failed or was disabled, and the checker left the sidecar no time to enable the second one.
+    51667, 83334, 84852,
+    // A slot's check passed just after the sidecar had read the table, and the checker expected the sidecar to know.
+    80669, 83346,
+    // The checker took the disabled slot of an earlier task at the same address for an idle backup's slot.
+    45673,
+    // The checker did not expect a new sidecar to keep a new version that it had found serving beside the chosen one.
+    73986,
 };
 // clang-format on
 

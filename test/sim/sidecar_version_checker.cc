@@ -54,12 +54,16 @@ void VersionChecker::check(World& world, const BackendView& backend) {
   }
 
   Conditions& conditions = conditions_[backend.key];
-  // A sidecar that starts while a new version serves alone takes that version's size for the chosen version's size
+  // If tasks of a new version serve when a sidecar starts, it takes each of them for the replacement of a chosen task
   // (docs/reference/shares.md).
   if (std::exchange(conditions.sidecar_started, world.sidecar_started()) != world.sidecar_started()) {
-    const auto serves = [](const TaskView& task) { return task.gets_requests && task.role->may_succeed(); };
-    const auto serving = std::count_if(backend.tasks.begin(), backend.tasks.end(), serves);
-    conditions.assumed_size = chosen.has_empty_group ? static_cast<std::size_t>(serving) : 0;
+    std::size_t successors = 0;
+    std::size_t chosen_tasks = 0;
+    for (const TaskView& task : backend.tasks) {
+      if (task.gets_requests && task.role->may_succeed()) ++successors;
+      if (task.gets_requests && task.role->is_chosen()) ++chosen_tasks;
+    }
+    conditions.assumed_size = successors > 0 ? chosen_tasks + successors : 0;
   }
   const bool has_surplus = has_enough && !chosen.has_empty_group && chosen.serving_successors > chosen.vacated &&
                            chosen.healthy + chosen.serving_successors > conditions.assumed_size;

@@ -79,6 +79,7 @@ void World::every_second() {
         server.check_status = server.check_passed ? 6 : 8;
         server.has_failed_a_check = server.has_failed_a_check || !server.check_passed;
         if (!server.check_passed && !server.check_down) ++server.check_failures;
+        if (server.check_down) server.down_until = now();
         if (std::exchange(server.check_down, !server.check_passed) == server.check_passed) server.unchanged_sec = 0;
       }
     }
