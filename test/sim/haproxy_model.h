@@ -61,7 +61,7 @@ struct ModelServer {
   Instant maintenance_since = kNever;
   Instant maintenance_before{}, maintenance_left{};  // The one before.
   Instant served_until{};                // The last moment at which it could get a request, by the changes alone.
-  Instant down_until = Instant::min();   // When a check last found it down, or brought it up.
+  Instant unproven_until{};              // The last check that ran while it was down or had not passed one.
   Instant touched_by_operator = kNever;  // When a hand other than shoal's last changed it.
 
   [[nodiscard]] bool in_maintenance() const { return (admin & 0x67) != 0; }

@@ -204,8 +204,10 @@ TaskView BackendWatch::view_task(const World& world, HostState& host, std::size_
   task.is_healthy = state.healthy.update(is_usable && (is_vouched_for || is_taken_over), host.rounds);
   state.was_healthy = task.is_healthy;
 
+  // The sidecar probes a server once for each HAProxy. One of these probes may be lost although another has passed.
+  const bool awaits_probe = start.first_timeout_at != kNever && world.now() < start.first_timeout_at;
   task.is_unready = is_known && told.state == announce::TaskState::kUnready && is_there(told.status) &&
-                    !told.needs_word && !told.is_asked && start.has_passed_probe;
+                    !told.needs_word && !told.is_asked && start.has_passed_probe && !awaits_probe;
   // The sidecar keeps a minimum percentage of a backend's servers in rotation. It still counts a server in the total
   // after removing it because its host stopped responding (docs/reference/removal-floor.md). So never treat the task of
   // such a host as gone.

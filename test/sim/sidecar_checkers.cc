@@ -103,6 +103,13 @@ bool has_backup_slots(const World& world, const Start& start) {
   return world.options().has_backups() && start.pool == world.options().backend_with_slots;
 }
 
+/// Returns true if the sidecar may not have seen the server's check pass. While there are backups, it reads the table
+/// every 250 ms. A task that was down at its previous address also counts as down until its check has passed.
+bool may_seem_down(const World& world, const ModelServer* server, Duration stale) {
+  if (server == nullptr || server->check_down) return server != nullptr;
+  return server->checks && (!server->check_passed || world.now() - server->unproven_until < 250ms + stale);
+}
+
 /// Returns true if the line does no more than put the task's server on standby, and the task may be there.
 bool puts_on_standby(const World& world, std::size_t host, const Start& start, const Line& line) {
   if (line[3] == "weight") return may_lack_weight(world, start, world.batch_began(host));
@@ -369,10 +376,7 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
     if (world.good_since(which) >= world.batch_began(host))
       return;  // The line is older than the word that speaks for it.
     if (puts_on_standby(world, host, start, line)) return;
-    // While there are backups, the sidecar reads the table every 250 ms. The slot's check may have passed since.
-    const bool seems_down =
-        shown != nullptr && (shown->check_down || world.now() - 250ms - bounds_.stale < shown->down_until);
-    if (line[3] == "weight" && has_backup_slots(world, start) && seems_down) return;
+    if (line[3] == "weight" && has_backup_slots(world, start) && may_seem_down(world, shown, bounds_.stale)) return;
     // The same name at another place than the member's has to go; an old process shows it longer.
     bool is_elsewhere = false, is_there_at_all = false;
     world.host(host).each_process([&](HaproxyProcess& process) {

@@ -119,6 +119,7 @@ void WorldRules::on_sidecar_ends() {
     if (!entry.memory) continue;
     // The next sidecar trusts the saved history, even if it discovers more tasks (docs/reference/shares.md).
     for (VersionRole& role : entry.in_force.roles) role.is_newly_at_zero = false;
+    if (entry.memory->is_complete) entry.awaits_census = false;
   }
 }
 

@@ -195,6 +195,8 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     // A version was set to 0% before a new sidecar had discovered its task, and that sidecar was killed. The checker
     // expected the next sidecar to treat the version as rolled back, although the saved history said otherwise.
     19554,
+    // After a similar restart, the checker expected the next sidecar to know that a version on standby was not new.
+    96578,
     // The checker overlooked that an active slot got its weight in the same batch, before the backup lost its own.
     21768,
     // When computing the removal floor, the checker omitted deleted servers of silent hosts whose version was unknown.
@@ -204,11 +206,13 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     // The checker's limit of commands overlooked that the polls speed up when one of several servers has drained.
     53707,
     // The first backup failed or was disabled, and the checker left the sidecar no time to enable the second one.
-    51667, 83334, 84852,
+    51667, 65196, 83334, 84852, 86862,
     // A slot's check passed just after the sidecar had read the table, and the checker expected the sidecar to know.
-    80669, 83346,
+    66830, 80669, 83346, 97484,
+    // The probe for one HAProxy was lost, and the checker did not wait for its deadline.
+    99895,
     // The checker took the disabled slot of an earlier task at the same address for an idle backup's slot.
-    45673,
+    45673, 61983,
     // The checker did not expect a new sidecar to keep a new version that it had found serving beside the chosen one.
     73986,
 };

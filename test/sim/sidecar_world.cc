@@ -74,12 +74,12 @@ void World::every_second() {
       for (ModelServer& server : pool.servers) {  // HAProxy's own checks.
         ++server.unchanged_sec;
         if (!server.checks || server.in_maintenance()) continue;
+        if (server.check_down || !server.check_passed) server.unproven_until = now();
         const auto addr = IpAddress::parse(server.address);
         server.check_passed = addr && answers(Endpoint{*addr, server.port});
         server.check_status = server.check_passed ? 6 : 8;
         server.has_failed_a_check = server.has_failed_a_check || !server.check_passed;
         if (!server.check_passed && !server.check_down) ++server.check_failures;
-        if (server.check_down) server.down_until = now();
         if (std::exchange(server.check_down, !server.check_passed) == server.check_passed) server.unchanged_sec = 0;
       }
     }
