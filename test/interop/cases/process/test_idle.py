@@ -26,14 +26,22 @@ def callers(line):
     return "\n".join(f"      {caller[:150]}" for caller in found.stdout.splitlines())
 
 
-def check_idle(scene, *shoals):
-    logs = {shoal.name: Log(scene.path(f"{shoal.name}.allocations")) for shoal in shoals}
-    time.sleep(SETTLE_SECONDS)  # Let each periodic job run once, since its first run may allocate.
+def allocations_while_idle(logs):
     before = {name: len(log.text().splitlines()) for name, log in logs.items()}
     check(all(before.values()), f"no allocation is written down even at the start: {before}")
     time.sleep(IDLE_SECONDS)
-    found = collections.Counter((name, line) for name, log in logs.items()
-                                for line in log.text().splitlines()[before[name]:])
+    return collections.Counter((name, line) for name, log in logs.items()
+                               for line in log.text().splitlines()[before[name]:])
+
+
+def check_idle(scene, *shoals):
+    logs = {shoal.name: Log(scene.path(f"{shoal.name}.allocations")) for shoal in shoals}
+    time.sleep(SETTLE_SECONDS)  # Let each periodic job run once, since its first run may allocate.
+    found = allocations_while_idle(logs)
+    # On a busy machine, a health check can wait in the worker's accept queue. The task then scans the worker's
+    # processes, and so is not idle. A scan that runs without such a cause also shows in the second period.
+    if any("StopWatch::scan" in callers(line) for _, line in found):
+        found = allocations_while_idle(logs)
     check(not found, "allocations while idle:\n" + "\n".join(
         f"   {count} in {name} by\n{callers(line)}" for (name, line), count in found.most_common(12)))
 
@@ -49,12 +57,12 @@ def sidecar_and_task(scene, join, more):
     return proxy, task
 
 
-@test(seconds=60)
+@test(seconds=90)
 def test_an_idle_sidecar_and_task_allocate_nothing(scene):
     network_with_names(scene).set({"proxy.test": {"A": ["127.0.0.1"]}})
     check_idle(scene, *sidecar_and_task(scene, lambda proxy: [f"proxy.test:{proxy.port}", "127.0.0.1:9"], AS_USERS))
 
 
-@test(seconds=60)
+@test(seconds=90)
 def test_an_idle_sidecar_and_task_allocate_nothing_with_etcd(scene):
     check_idle(scene, *sidecar_and_task(scene, lambda _: [], merged(AS_USERS, etcd.Cluster(scene).settings())))
