@@ -17,6 +17,7 @@ from rig.clients import Traffic
 from rig.proxy.authorities import Pebble
 from rig.proxy.client import Websocket
 from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.trust.cluster import TokenProxy, serving, token_task
 from rig.workers import EJECT, FailingBackend, write_status
 
 
@@ -279,6 +280,24 @@ def test_alerts_fire_for_certificates_and_for_refused_routes(scene):
     prometheus.wait_firing("ShoalCertificateExpiresSoon", 100, host="app.example.com")
     prometheus.wait_firing("ShoalCertificateExpired", host="app.example.com")
     prometheus.wait_ended("ShoalCertificateExpiresSoon")
+
+
+@test(seconds=300)
+def test_alerts_fire_for_a_token_that_expires_and_for_a_task_that_is_refused(scene):
+    proxy = TokenProxy(scene)
+    serving(scene, proxy, "blog-1", proxy.token("--route blog.test --expires 90d"))
+    prometheus = Prometheus(scene, proxy)
+    prometheus.hold_quiet()
+
+    shop = serving(scene, proxy, "shop-1", proxy.token("--route shop.test --expires 13d"))
+    token = prometheus.wait_firing("ShoalTokenExpires")["token"]
+    check(len(prometheus.firing()) == 1 and "shop.test" in str(proxy.tokens()[token]), prometheus.firing())
+    thief = token_task(scene, "thief", proxy.token("--route wiki.test"), {"task": {"route": ["blog.test"]}})
+    prometheus.wait_firing("ShoalTokenRefused")
+    for task in (shop, thief):
+        task.stop()
+    prometheus.wait_ended("ShoalTokenExpires")
+    prometheus.wait_ended("ShoalTokenRefused")
 
 
 @test(seconds=300)
