@@ -47,7 +47,8 @@ def set_share(service, version, percent):
     for tasks in service.tasks.values():
         for task in tasks:
             if task.gossips and task.running():
-                task.log.wait_for(f"share rule received.*{service.name}.*version={version} {percent}", 40)
+                # Gossip can miss a task, which then catches up at its first exchange of the full state, within 60 s.
+                task.log.wait_for(f"share rule received.*{service.name}.*version={version} {percent}", 70)
 
 
 def all_restart_and_standby_comes_first(service, meanwhile=lambda: None, choose=set_share):
