@@ -179,7 +179,7 @@ groups:
           description: "`shoal servers` shows each task's reason, and `shoal routes` who owns each route."
   - name: shoal-tokens
     rules:
-      # Running tasks outlive their token, so nothing else shows the expiry before a task restarts and is refused.
+      # A running task keeps serving after its token has expired, and is refused only when it restarts.
       - alert: ShoalTokenExpires
         expr: shoal_token_expiry_time_seconds - time() < 14 * 86400
         labels: {severity: warning}

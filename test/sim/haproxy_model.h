@@ -61,7 +61,7 @@ struct ModelServer {
   Instant maintenance_since = kNever;
   Instant maintenance_before{}, maintenance_left{};  // The one before.
   Instant served_until{};                // The last moment at which it could get a request, by the changes alone.
-  Instant unproven_until{};              // The last check that ran while it was down or had not passed one.
+  Instant unproven_until{};              // When a check last ran on a server that was down or had yet to pass.
   Instant touched_by_operator = kNever;  // When a hand other than shoal's last changed it.
 
   [[nodiscard]] bool in_maintenance() const { return (admin & 0x67) != 0; }

@@ -98,7 +98,8 @@ class BackendWatch final : public WorldObserver {
     bool was_healthy = false;
     bool was_known = false;
     bool was_silent = false;
-    Instant unclaimed_for = kNever;  // This is the start of the last sidecar that saw the server but not its task.
+    // This is the start time of the last sidecar that saw the server in HAProxy without knowing its task.
+    Instant unclaimed_for = kNever;
     bool is_disturbed = false;
     bool is_blocked = false;  // True if the server was down, or taken out by an operator, when last seen in HAProxy.
   };

@@ -68,7 +68,7 @@ std::string quoted(std::string_view line) { return "`" + std::string(line) + "`"
 const ModelServer* server_of(HaproxyProcess& process, const Start& start) {
   const ModelServer* first = process.find(start.pool, start.server);
   if (first == nullptr || !first->is_slot) return first;
-  const ModelServer* taken_out = nullptr;  // Such a slot may be that of an earlier task at the same place.
+  const ModelServer* taken_out = nullptr;  // A disabled slot may belong to an earlier task at this address.
   for (const ModelServer& server : process.find_pool(start.pool)->servers) {
     if (server.who() != start.server || !server.is_at(start.place) || (!server.serves() && first->serves())) continue;
     if (!server.in_maintenance() || server.weight > 0) return &server;

@@ -311,7 +311,7 @@ void Rotation::store(Instant now, std::uint32_t row, const Candidate& candidate,
     report_hold(server, candidate, summary, report);
   }
   const bool lacks_weight = wants_rotation(decision.goal) && last.present && last.admin == 0 && last.weight == 0;
-  // A server that leaves standby counts as on standby until HAProxy has taken its weight.
+  // A server that should get requests again is still reported as on standby while HAProxy shows it with weight 0.
   const bool still_stands_by = decision.standby == Standby::kNo && lacks_weight && state.standby_ != Standby::kNo;
   const Standby standby = still_stands_by ? Standby::kWithoutWeight : decision.standby;
   if (std::exchange(state.standby_, standby) != standby) report.status_changed(server);

@@ -30,7 +30,7 @@ class ServerRetry {
   /// Records that `step` is being sent in the command batch with the number `batch`.
   void on_step(Instant now, Step step, std::uint64_t batch, const RetryPolicy& policy);
   /// Records that the server's state in HAProxy has changed, so that the next step does not count as a repetition.
-  /// If HAProxy has accepted a step that it refused before, the following step does not wait for the backoff either.
+  /// If earlier steps were refused but HAProxy has accepted the latest one, this also ends the backoff.
   void on_progress();
   /// Records that the result of the last step has been read back from HAProxy. Returns the previous value of
   /// `is_in_doubt()`.

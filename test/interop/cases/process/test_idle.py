@@ -39,7 +39,7 @@ def check_idle(scene, *shoals):
     time.sleep(SETTLE_SECONDS)  # Let each periodic job run once, since its first run may allocate.
     found = allocations_while_idle(logs)
     # On a busy machine, a health check can wait in the worker's accept queue. The task then scans the worker's
-    # processes, and so is not idle. A scan that runs without such a cause also shows in the second period.
+    # processes, and so is not idle. Scans that recur without such a cause also show in the second period.
     if any("StopWatch::scan" in callers(line) for _, line in found):
         found = allocations_while_idle(logs)
     check(not found, "allocations while idle:\n" + "\n".join(
