@@ -230,13 +230,16 @@ bool Rollout::follow_accusation(Instant now, const RolloutSnapshot& snapshot) {
   if (check_.has_failed && !accusation_) fault = Reason::kCheckFailed;
   if (fault != Reason::kHold && !accusation_) accusation_ = Accusation{fault, symptom_, now};
   if (!accusation_) return false;
-  const Accusation first = *accusation_;
-  // A second fault can shorten the wait for the rollback, as when a crash is followed by errors.
-  const Duration wait_of_latest = fault == Reason::kWorse ? wait_for_old_side(fault, snapshot) : Duration::max();
+  Accusation& first = *accusation_;
+  // A second fault can bring the rollback forward, as when a crash is followed by errors. That fault still gets its own
+  // full wait, because both faults may come from an outage that has yet to reach the old side.
+  if (fault == Reason::kWorse) first.worse_since = earlier(first.worse_since, now);
+  const bool is_worse_due = fault == Reason::kWorse && now - first.worse_since >= wait_for_old_side(fault, snapshot);
   symptom_ = first.symptom;
+  const bool is_due = is_worse_due || now - first.since >= wait_for_old_side(first.fault, snapshot);
   reason_ = Reason::kAccused;
   const bool may_be_outage = outage_.do_both_fail() && !snapshot.sidecars.empty();
-  if (now - first.since >= std::min(wait_of_latest, wait_for_old_side(first.fault, snapshot)) && !may_be_outage) {
+  if (is_due && !may_be_outage) {
     roll_back(first.fault);
   } else if (can_try_old_side(now, snapshot)) {
     begin_trial(now, 0);

@@ -122,6 +122,7 @@ class Rollout {
     Reason fault;
     std::optional<Symptom> symptom;
     Instant since;
+    Instant worse_since = kNever;  // The new side's requests were first judged to be worse at this time.
   };
 
   void begin_step(Instant now, std::size_t step);

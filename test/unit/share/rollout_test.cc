@@ -120,6 +120,14 @@ TEST_CASE_FIXTURE(RolloutStage, "tasks that die, hang or are ejected are rolled 
   CHECK(rollout.amount() == 0);
 }
 
+TEST_CASE_FIXTURE(RolloutStage, "an ejection does not shorten the time that errors wait for the old side") {
+  serve({50, 0}, 10s);
+  SUBCASE("errors alone") {}
+  SUBCASE("errors and an ejection") { sidecar.new_side.counts.ejections = 1; }
+  CHECK(serve({50, 50}) == 8s);
+  CHECK(rollout.has_failed());
+}
+
 TEST_CASE_FIXTURE(RolloutStage, "neither a cold task's ejection nor crashes of both sides roll back") {
   serve({50, 0}, 2s);
   sidecar.new_side.counts += {.crashes = 2, .ejections = 2, .cold_ejections = 2};
