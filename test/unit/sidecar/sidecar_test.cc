@@ -105,6 +105,33 @@ TEST_CASE("a rumoured leave takes effect only when a task that has not departed 
   }
 }
 
+TEST_CASE("a member that has taken a doubted task's name is not asked for a proof if it is no task") {
+  for (const bool is_task : {true, false}) {
+    Alone a;
+    Member web{"web", {IpAddress::v4(10, 0, 0, 1), 7947}, MemberStatus::kAlive, true, true};
+    Member api{"api", {IpAddress::v4(10, 0, 0, 1), 7948}, MemberStatus::kAlive, true, true};
+    const auto tell = [&a](const Member& member) {
+      a.sidecar.on_member(a.now, member, a.out);
+      a.drain();
+    };
+    for (const Member& member : {web, api}) {
+      tell(member);
+      a.answer(a.asked.back());
+      a.run(100ms);
+    }
+    // Both tasks have announced the same port. When the second one leaves, the first has to prove that it is alive.
+    api.status = MemberStatus::kLeft;
+    tell(api);
+    REQUIRE(a.asked.back().node == "web");
+    web.is_task = is_task;
+    tell(web);
+    a.run(10s);
+    a.asked.clear();
+    a.run(1min);
+    CHECK(a.asked.empty() == !is_task);
+  }
+}
+
 TEST_CASE("while HAProxy is away each task is said to wait for it, once, however many there are") {
   Alone a;
   for (int i = 0; i < kTasks; ++i) {
