@@ -70,6 +70,7 @@ class Vacancies {
     std::uint32_t former = 0;  // Counts the present servers whose task has a second server at its new port.
     std::uint32_t not_gone = 0;
     std::uint32_t usable = 0;
+    bool was_found_serving = false;  // True if a present server already got requests when this sidecar started.
   };
 
   void count(const Candidate& server, const TaskOrigin& origin) {
@@ -83,7 +84,9 @@ class Vacancies {
     tasks.proven += server.may_open() ? 1 : 0;
     tasks.former += origin.is_former ? 1 : 0;
     tasks.usable += can_fill_place(server) ? 1 : 0;
+    tasks.was_found_serving = tasks.was_found_serving || origin.was_found_serving;
     new_tasks_ += origin.is_new_version ? 1 : 0;
+    has_found_successor_ = has_found_successor_ || (origin.is_new_version && origin.was_found_serving);
     if (tasks.wanted > 0 || server.present_weight == 0) return;
     serving_new_ += origin.is_new_version ? 1 : 0;
     serving_staged_ += side < share::kOthers ? 1 : 0;
@@ -94,20 +97,20 @@ class Vacancies {
     const SideCount& tasks = sides_[side];
     if (!std::exchange(past.is_counted, true)) past.places = tasks.present - tasks.former + past.vacant;
     past.places = std::max(past.places, tasks.proven);
-    if (is_largest && !inputs_.knows_all_sides && !past.knows_size && inputs_.has_memory)
-      adopt_places(past, tasks.present);
+    if (is_largest && !inputs_.knows_all_sides && !past.knows_size && inputs_.has_memory) adopt_places(past, tasks);
     const std::uint32_t vacant = past.places - std::min(past.places, tasks.present);
     if (vacant > std::exchange(past.vacant, vacant)) past.shrunk_at = inputs_.now;
   }
 
   /// Lets a newly started sidecar infer, from the weights in HAProxy, which places the previous sidecar had filled.
-  void adopt_places(SideHistory& past, std::uint32_t present) const {
-    past.places = std::max(past.places, std::min(history_.found_serving, present + serving_new_ + serving_staged_));
+  void adopt_places(SideHistory& past, const SideCount& tasks) const {
+    const std::uint32_t known_serving = tasks.present + serving_new_ + serving_staged_;
+    past.places = std::max(past.places, std::min(history_.found_serving, known_serving));
     // If tasks with a share of 0% are serving, the previous sidecar had probably started a spill-over, so continue it.
-    // That does not follow if the side has neither tasks nor successors, because tasks at 0% then serve as a fallback
-    // even without an overload.
-    if (present + serving_new_ == 0) return;
-    if (serving_staged_ > 0 && past.places > present && !past.spills) past.spill(inputs_.now);
+    // That does not follow if neither the side's tasks nor successors were serving beside them. The tasks at 0% then
+    // served as a fallback, which needs no overload.
+    if (!tasks.was_found_serving && !has_found_successor_) return;
+    if (serving_staged_ > 0 && past.places > tasks.present && !past.spills) past.spill(inputs_.now);
   }
 
   /// Moves up to `most` servers from side `from` to side `to`, preferring servers that already get requests. Returns
@@ -208,6 +211,7 @@ class Vacancies {
   std::uint32_t serving_ = 0;
   std::uint32_t serving_new_ = 0;
   std::uint32_t serving_staged_ = 0;
+  bool has_found_successor_ = false;  // True if a new version's server already got requests when this sidecar started.
   bool has_unnamed_ = false;
   std::uint8_t lenders_ = 0;
 };

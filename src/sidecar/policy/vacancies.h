@@ -29,7 +29,9 @@ struct TaskOrigin {
   // True if the task's version appeared after the rule was set, and is not named in the rule.
   bool is_new_version = false;
   bool is_former = false;  // True if the task is moving from this server to another port.
-  bool is_lent = false;    // fill_vacancies() sets this if the server fills a vacancy.
+  // True if the server was among those that `RuleHistory::found_serving` counts.
+  bool was_found_serving = false;
+  bool is_lent = false;  // fill_vacancies() sets this if the server fills a vacancy.
 };
 
 /// Holds the history of one side. The history survives changes of the rule as long as the side's share is above 0%.

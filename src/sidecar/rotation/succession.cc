@@ -45,8 +45,11 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
     const TaskRecord* task = task_of(table_[row], registry_);
     const TaskRecord* const moved = task == nullptr ? moved_task_of(table_[row], registry_) : nullptr;
     if (task == nullptr) task = moved;
-    origins_.push_back(
-        {.is_new_version = task != nullptr && rule->is_new_version(*task), .is_former = moved != nullptr});
+    bool& was_found_serving = table_[row].succession.was_found_serving_;
+    if (rule->history.found_serving == 0) was_found_serving = servers[origins_.size()].present_weight > 0;
+    origins_.push_back({.is_new_version = task != nullptr && rule->is_new_version(*task),
+                        .is_former = moved != nullptr,
+                        .was_found_serving = was_found_serving});
     if (task != nullptr && task->is_present() && !task->is_remembered())
       rule->census.on_task_seen(*task, now + ShareRules::kAllHeardWithin);
   });

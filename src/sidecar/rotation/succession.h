@@ -20,7 +20,7 @@ namespace shoal::sidecar {
 
 class Succession {
  public:
-  Succession(const Registry& registry, ShareRules& rules, const ServerTable& table, PlanSchedule& schedule)
+  Succession(const Registry& registry, ShareRules& rules, ServerTable& table, PlanSchedule& schedule)
       : registry_(registry), rules_(rules), table_(table), schedule_(schedule), origins_(table.capacity()) {}
 
   /// Reassigns idle servers to the sides that need them, and returns a bit mask of the sides that they came from. Call
@@ -35,7 +35,7 @@ class Succession {
  private:
   const Registry& registry_;
   ShareRules& rules_;
-  const ServerTable& table_;
+  ServerTable& table_;
   PlanSchedule& schedule_;
   FixedVector<TaskOrigin> origins_;  // This is scratch space for fill().
   // Holds, for each backend, a bit mask of the sides that were last logged as spilling over.

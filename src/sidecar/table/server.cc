@@ -71,6 +71,7 @@ void Server::inherit_observation(const Server& other) {
   was_enabled_ = other.was_enabled_;
   saved = other.saved;
   gaps = other.gaps;
+  succession = other.succession;
   rotation.has_closed_drain_ = other.rotation.has_closed_drain_;
 }
 

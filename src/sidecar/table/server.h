@@ -265,6 +265,12 @@ class ShareState {
   bool was_ejected_ = false;
 };
 
+/// Holds what a newly started sidecar needs to infer why its predecessor gave the server requests.
+class SuccessionState {
+  friend class Succession;
+  bool was_found_serving_ = false;  // True if the server already got requests when this sidecar started.
+};
+
 /// Holds a server's request statistics. They make up half of the memory per server, so they are stored separately, and
 /// only for servers whose requests are counted. See ServerTable::stats_of.
 struct RequestStats {
@@ -307,6 +313,7 @@ class Server {
   RequestStats* stats = nullptr;
   EjectionState ejection;
   ShareState share;
+  SuccessionState succession;
   std::uint64_t dry_run_hash = 0;  // This is a hash of the commands that a dry run logged last, or 0.
   bool speaks_http2 = false;       // True if the task has announced that its worker speaks HTTP/2.
   bool speaks_tls = false;         // True if the task has announced that its worker speaks TLS.

@@ -274,6 +274,28 @@ TEST_CASE_FIXTURE(Sharing, "A new sidecar gives the standby requests only after 
   CHECK(has(100));
 }
 
+TEST_CASE_FIXTURE(Sharing, "A new sidecar continues a spill-over, but does not take a fallback for one") {
+  run(ShareRules::kAllHeardWithin);
+  rule("version=v1 0% version=v2 100%");
+  start_all({"v1-a1", "v1-a2", "v1-a3"});
+  REQUIRE(has(100, "v1"));
+  bool has_spilled = false;
+  SUBCASE("the chosen task starts while no sidecar runs") {}
+  SUBCASE("the chosen task has served beside the standby") {
+    has_spilled = true;
+    start_all({"v2-a1"});
+    for (const char* const node : {"v1-a1", "v1-a2", "v1-a3"}) shown(node).weight = shown("v2-a1").weight;
+  }
+  const BackendRule before = *core->shares().find("shoal");
+  start_sidecar();
+  use_tags();
+  change_shares("shoal",
+                [&](ShareRules& rules) { return rules.set_rule("shoal", before.rule, {0, false, before.memory()}); });
+  start_all({"v1-a1", "v2-a1", "v1-a2", "v1-a3"});
+  run(5s);
+  CHECK(has(has_spilled ? 25 : 100));
+}
+
 TEST_CASE_FIXTURE(Sharing, "While rules are awaited no server comes in, and no weight changes") {
   start_all({"v1-a1"});
   shown("v1-a1").weight = 256;
