@@ -193,7 +193,7 @@ class Vacancies {
     // A share that was set before its tasks started must not expire while it waits for them.
     const bool had_tasks = past.places > 0 || (is_largest && !past.knows_size);
     const bool is_abandoned =
-        had_tasks && sides_[side].not_gone == 0 && has_unnamed_ && !inputs_.has_unready_task(side);
+        had_tasks && sides_[side].not_gone == 0 && has_unnamed_ && !inputs_.has_inactive_task(side);
     past.lapse.update(inputs_.now, {.is_abandoned = is_abandoned,
                                     .is_partial = sides_[side].wanted != share::kWhole,
                                     .has_new_version = new_tasks_ > 0,

@@ -83,9 +83,9 @@ struct VacancyInputs {
   // from HAProxy's weights which vacancies were filled. Without the record it does not, because the weights may be left
   // over from a different rule.
   bool has_memory = true;
-  // Returns true if the side has a running task that is not ready. Such a task has no server after HAProxy has reloaded
-  // or restarted.
-  std::function<bool(share::Side)> has_unready_task;
+  // Returns true if the side has a running task that is not ready, is drained or is in maintenance. The sidecar adds no
+  // server for such a task, so the task may be missing from `servers`.
+  std::function<bool(share::Side)> has_inactive_task;
 };
 
 /// Moves each server that fills a vacancy to the side that it is lent to. Returns a bit mask of the lending sides.

@@ -16,12 +16,13 @@ constexpr Duration kAlertFor = 15s;
 constexpr OverloadLimits kWhileAlert{.evidence = 6.5, .points = 0.02, .delay = 100ms};
 constexpr OverloadLimits kAfterAlert{.evidence = 14, .points = 0.02, .delay = 400ms};
 
-bool has_unready_task(const Registry& registry, std::string_view backend, share::Side side) {
+bool has_inactive_task(const Registry& registry, std::string_view backend, share::Side side) {
   for (std::uint32_t i = 0; i < registry.size(); ++i) {
     const TaskRecord& task = registry[i];
     if (!task.has_server() || task.group.side != side || task.announcement->pool != backend) continue;
     const bool runs = task.is_present() && !task.is_remembered() && !task.announcement.has_departed();
-    if (runs && !task.announcement->role.is_backup && (task.is_unready() || task.departs())) return true;
+    const bool is_inactive = task.is_unready() || task.departs() || task.wish != announce::Wish::kNone;
+    if (runs && is_inactive && !task.announcement->role.is_backup) return true;
   }
   return false;
 }
@@ -61,7 +62,7 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
       now >= rules_.all_heard_at(),
       rule->rolled_back(),
       rule->census.memory().is_complete,
-      [this, &name](share::Side side) { return has_unready_task(registry_, name.view(), side); }};
+      [this, &name](share::Side side) { return has_inactive_task(registry_, name.view(), side); }};
   const std::uint8_t lenders =
       fill_vacancies(rule->rule, rule->history, inputs, servers, {origins_.begin(), origins_.size()});
   if (rule->history.has_lapsed_share() && !had_lapsed)

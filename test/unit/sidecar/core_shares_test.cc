@@ -384,6 +384,23 @@ TEST_CASE_FIXTURE(Sharing, "A share waits for an unready task whose server a rel
   CHECK(saw(EventKind::kShareLapsed));
 }
 
+TEST_CASE_FIXTURE(Sharing, "A share waits for a task that an operator took out before it got a server") {
+  start_all({"v1-a1"});
+  rule("version=v1 100%");
+  member("v1-a2", 9);
+  SUBCASE("drain") { wish("v1-a2", announce::Wish::kDrain); }
+  SUBCASE("maintenance") { wish("v1-a2", announce::Wish::kMaint); }
+  announce("v1-a2", word(1, 1));
+  start("v2-a1");
+  depart("v1-a1", 1, 2);
+  run(2 * ShareLapse::kAfterReplacement);
+  REQUIRE(haproxy().find("shoal", "shoal-v1-a2-1") == nullptr);
+  CHECK(!saw(EventKind::kShareLapsed));
+  depart("v1-a2", 1, 2);
+  run(2 * ShareLapse::kAfterReplacement);
+  CHECK(saw(EventKind::kShareLapsed));
+}
+
 TEST_CASE_FIXTURE(Sharing, "No version inherits the share because it is the first to return from a restart") {
   start_all({"v1-a1", "v2-a1"});
   rule("version=v2 100%");
