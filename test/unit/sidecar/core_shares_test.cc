@@ -289,8 +289,9 @@ TEST_CASE_FIXTURE(Sharing, "A new sidecar continues a spill-over, but does not t
   const BackendRule before = *core->shares().find("shoal");
   start_sidecar();
   use_tags();
-  change_shares("shoal",
-                [&](ShareRules& rules) { return rules.set_rule("shoal", before.rule, {0, false, before.memory()}); });
+  change_shares("shoal", [&](ShareRules& rules) {
+    return rules.set_rule("shoal", before.rule, {0, false, before.memory()});
+  });
   start_all({"v1-a1", "v2-a1", "v1-a2", "v1-a3"});
   run(5s);
   CHECK(has(has_spilled ? 25 : 100));
