@@ -6,7 +6,16 @@ import select
 import subprocess
 import time
 
-from rig import Failure, die_with_parent
+from rig import Failure, die_with_parent, wait_until
+
+
+def wait_for_final_addresses():
+    """Waits until the test's new network interfaces have finished IPv6's duplicate address detection, which takes up to
+    2 s. Chromium aborts its requests with ERR_NETWORK_CHANGED when an address becomes usable."""
+    def pending():
+        listed = subprocess.check_output(["ip", "-6", "-oneline", "address", "show", "tentative", "up"], text=True)
+        return [line for line in listed.splitlines() if "dadfailed" not in line]
+    wait_until(lambda: not pending(), 10, "the end of duplicate address detection")
 
 
 class Browser:
@@ -14,6 +23,7 @@ class Browser:
 
     def __init__(self, scene, domain=None, ca_file=None):
         """Starts a browser that resolves subdomains of `domain` to 127.0.0.1 and trusts the CA in `ca_file`."""
+        wait_for_final_addresses()
         home = scene.path("browser-home")
         if ca_file:
             os.makedirs(f"{home}/.pki/nssdb")
