@@ -3,7 +3,7 @@ import os
 import re
 import subprocess
 
-from rig import PYTHON, SHOAL, WORKER, check, own_tmpfs, test, wait_until
+from rig import PYTHON, SHOAL, WORKER, check, test, wait_until
 from rig.hosts import Hosts
 from rig.platforms.ecs import definition, document, environment
 
@@ -26,8 +26,6 @@ def status_at(hosts, url):
 
 @test(seconds=60)
 def test_a_load_balancer_reaches_the_ecs_proxy_by_ipv6_with_the_manuals_settings(scene):
-    os.makedirs("/run/netns", exist_ok=True)
-    own_tmpfs("/run/netns")
     with Hosts(3) as hosts:
         def start(host, name, words, **variables):
             task = definition(f"{name}-task.json", seed="fd77::1", acme_email="", acme_accept_terms="false")
