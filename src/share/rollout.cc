@@ -231,8 +231,9 @@ bool Rollout::follow_accusation(Instant now, const RolloutSnapshot& snapshot) {
   if (fault != Reason::kHold && !accusation_) accusation_ = Accusation{fault, symptom_, now};
   if (!accusation_) return false;
   Accusation& first = *accusation_;
-  // A second fault can bring the rollback forward, as when a crash is followed by errors. That fault still gets its own
-  // full wait, because both faults may come from an outage that has yet to reach the old side.
+  // Errors cause a rollback after a shorter wait than a crash does, so errors that follow a crash can bring the
+  // rollback forward. Their wait starts when they are detected, and not at the crash, so that a shared outage has time
+  // to reach the old side too.
   if (fault == Reason::kWorse) first.worse_since = earlier(first.worse_since, now);
   const bool is_worse_due = fault == Reason::kWorse && now - first.worse_since >= wait_for_old_side(fault, snapshot);
   symptom_ = first.symptom;

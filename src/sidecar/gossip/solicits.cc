@@ -50,7 +50,8 @@ bool Solicits::is_asking(std::uint32_t index) const {
 }
 
 bool Solicits::is_asked_for_proof(std::uint32_t index) const {
-  // A member of another role may have taken the task's name. It never responds, and gossip never reports it as failed.
+  // A proxy or sidecar may have taken over a dead task's name. Such a member is alive but ignores solicits, so the
+  // retries would never end.
   if (!registry_[index].peer.is_task) return false;
   return registry_.any_of_node(index, [&](std::uint32_t i) { return registry_.endpoints()[i].is_asked(); }) &&
          (registry_[index].is_present() || registry_[index].membership.has_failed());

@@ -107,8 +107,8 @@ class Vacancies {
     const std::uint32_t known_serving = tasks.present + serving_new_ + serving_staged_;
     past.places = std::max(past.places, std::min(history_.found_serving, known_serving));
     // If tasks with a share of 0% are serving, the previous sidecar had probably started a spill-over, so continue it.
-    // That does not follow if neither the side's tasks nor successors were serving beside them. The tasks at 0% then
-    // served as a fallback, which needs no overload.
+    // A spill-over helps tasks that are overloaded, so some task of the side, or a successor, must have been serving
+    // too. Otherwise the tasks at 0% were serving only because no other task could.
     if (!tasks.was_found_serving && !has_found_successor_) return;
     if (serving_staged_ > 0 && past.places > tasks.present && !past.spills) past.spill(inputs_.now);
   }

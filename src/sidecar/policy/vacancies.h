@@ -29,7 +29,7 @@ struct TaskOrigin {
   // True if the task's version appeared after the rule was set, and is not named in the rule.
   bool is_new_version = false;
   bool is_former = false;  // True if the task is moving from this server to another port.
-  // True if the server was among those that `RuleHistory::found_serving` counts.
+  // True if the server already got requests when this sidecar started.
   bool was_found_serving = false;
   bool is_lent = false;  // fill_vacancies() sets this if the server fills a vacancy.
 };
