@@ -7,7 +7,7 @@ import re
 import socket
 import subprocess
 
-from rig.core.checks import Failure, check, wait_until
+from rig.core.checks import Failure, TimedOut, check, wait_until
 from rig.core.constants import SHOAL, WORKER
 from rig.core.privileges import NOBODY, as_user
 from rig.core.processes import Log, children_of, has_ended
@@ -84,9 +84,18 @@ class Shoal:
         self.program, self.has_settled = self.scene.run(self.name, argv, env=env, folder=self.folder), False
         if wait:
             wait_until(lambda: not self.running() or self._is_up(), 30, f"the start of {self.name}")
+            self._wait_for_http_port()
         if wait and worker_log:
             wait_until(lambda: not self.running() or worker_log.mark() > mark, 30, f"the worker of {self.name}")
         return self
+
+    def _wait_for_http_port(self):
+        """Waits for the HTTP port, which opens a moment after the control socket, if the log will report it. A timeout
+        is no error, because the test may have taken the port on purpose."""
+        log = self.settings.get("log", {})
+        if "http" in self.settings and log.get("format") == "json" and log.get("level") in ("debug", "info"):
+            with contextlib.suppress(TimedOut):
+                wait_until(lambda: not self.running() or self.log.find("HTTP listens", self._log_start), 2, "HTTP")
 
     def _skips_probation(self):
         """Returns false if the variable would override the test's own setting, or would cause a warning."""
