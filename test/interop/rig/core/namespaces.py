@@ -10,6 +10,8 @@ _CLONE_NEWNET = 0x40000000
 _CLONE_NEWNS = 0x00020000
 # A shoal that runs as root stores its state here, unless its settings name another directory.
 MACHINE_STATE = "/var/lib/shoal"
+# It puts its control socket here by default, and commands look here for a shoal to ask.
+MACHINE_SOCKETS = "/run/shoal"
 
 
 def need_namespaces(*flags):
@@ -60,10 +62,14 @@ def own_tmpfs(folder, *options):
 
 
 def hide_machine_state():
-    """Keeps the test from reading or changing what a real shoal on this machine has stored, if that is permitted."""
+    """Keeps the test from reading or changing what a real shoal on this machine has stored, and from finding the
+    control sockets of that shoal or of another test, if that is permitted."""
     if os.path.isdir(MACHINE_STATE):
         with contextlib.suppress(Skip):
             own_tmpfs(MACHINE_STATE)
+    with contextlib.suppress(OSError, Skip):
+        os.makedirs(MACHINE_SOCKETS, exist_ok=True)
+        own_tmpfs(MACHINE_SOCKETS, "-o", "mode=755")
 
 
 def own_run_directory():
