@@ -160,6 +160,7 @@ else
   summary('Mbed TLS', fs.read(mbedtls_source / 'debian/changelog').split()[1].strip('()'))
   mbedtls_headers = declare_dependency(include_directories: 'src/release', compile_args: [
     '-isystem' + mbedtls_source / 'include', '-ffile-prefix-map=' + mbedtls_source + '=mbedtls',
+    '-fdebug-prefix-map=' + mbedtls_source + '=/shoal/mbedtls',  # Link-time optimisation needs an absolute name.
     '-DMBEDTLS_USER_CONFIG_FILE="mbedtls_options.h"'])
   mbedtls_files = run_command('sh', '-c', 'LC_ALL=C ls "$0"/library/*.c', mbedtls_source, check: true).stdout()
   mbedtls = [mbedtls_headers, declare_dependency(link_with: static_library('mbedtls', mbedtls_files.strip().split('\n'),
