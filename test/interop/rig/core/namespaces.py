@@ -10,7 +10,7 @@ _CLONE_NEWNET = 0x40000000
 _CLONE_NEWNS = 0x00020000
 # A shoal that runs as root stores its state here, unless its settings name another directory.
 MACHINE_STATE = "/var/lib/shoal"
-# It puts its control socket here by default, and commands look here for a shoal to ask.
+# shoal puts its control socket here by default, and commands look here for a shoal to ask.
 MACHINE_SOCKETS = "/run/shoal"
 
 
