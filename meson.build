@@ -18,8 +18,9 @@ add_project_arguments('-D_GNU_SOURCE', language: ['c', 'cpp'])
 # Where the sources and the build lie leaves no trace in the program. Meson names sources relative to the build.
 sources_from_build = run_command('realpath', '--relative-to', meson.project_build_root(), meson.project_source_root(),
   check: true).stdout().strip()
-foreach folder : [meson.project_source_root(), meson.project_build_root(), sources_from_build,
-                  meson.project_build_root() / sources_from_build]
+local_folders = [meson.project_source_root(), meson.project_build_root(), sources_from_build,
+  meson.project_build_root() / sources_from_build]
+foreach folder : local_folders
   add_project_arguments('-ffile-prefix-map=' + folder + '=.', language: ['c', 'cpp'])
 endforeach
 
@@ -30,9 +31,9 @@ endif
 
 is_static = get_option('static')
 if is_static
-  # The release: small, with symbols and line tables, whatever the buildtype says. Not whole-program optimised: gcc
-  # would write the sources' path into what it optimises, and the same sources would be other bytes elsewhere.
-  add_project_arguments('-Os', '-g1', '-fPIE', '-ffunction-sections', '-fdata-sections', language: ['c', 'cpp'])
+  # The release: small, with symbols and line tables, whatever the buildtype says.
+  release_args = ['-Os', '-g1', '-fPIE', '-ffunction-sections', '-fdata-sections']
+  add_project_arguments(release_args, language: ['c', 'cpp'])
   # As -Os does by itself on amd64. The crash report reads the unwind tables.
   if host_machine.cpu_family() == 'aarch64'
     add_project_arguments('-fomit-frame-pointer', language: 'cpp')
@@ -45,13 +46,38 @@ endif
 
 # Every build is hardened: shoal parses network input, often as process 1. test/interop/cases/process/test_hardening.py checks the
 # release. Fortify needs optimisation, and hides faults from the sanitizers.
-hardening = ['-D_GLIBCXX_ASSERTIONS'] + cpp.get_supported_arguments('-fstack-protector-strong', '-fstack-clash-protection',
+protections = cpp.get_supported_arguments('-fstack-protector-strong', '-fstack-clash-protection',
   host_machine.cpu_family() == 'aarch64' ? '-mbranch-protection=standard' : '-fcf-protection=full')
+hardening = ['-D_GLIBCXX_ASSERTIONS'] + protections
 if (is_static or get_option('optimization') not in ['plain', '0']) and get_option('b_sanitize') == 'none'
   hardening += ['-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3']
 endif
 add_project_arguments(hardening, language: ['c', 'cpp'])
 add_project_link_arguments('-Wl,-z,relro,-z,now,-z,noexecstack', '-Wl,--build-id=sha1', language: ['c', 'cpp'])
+
+# gcc optimises the release at link time (LTO), which makes it a tenth smaller. That link is slow, so the objects
+# also hold ordinary code, and only an executable that has `lto_link_args` is optimised. Meson's b_lto would optimise
+# every test. The C code takes no part, so that nothing is inlined across the files of Mbed TLS's constant-time code.
+lto_link_args = []
+without_lto = []
+if is_static and cpp.get_id() == 'gcc'
+  # gcc 12 completes a relative file name with the folder in which the object was compiled, and ccache shares objects
+  # between folders. The line tables therefore name every file of the project as if it lay in /shoal. The last map that
+  # matches applies, so the first two turn the relative names into absolute ones and keep the others.
+  absolute_names = ['-fdebug-prefix-map==/shoal/', '-fdebug-prefix-map=/=/']
+  foreach folder : local_folders
+    absolute_names += '-fdebug-prefix-map=' + folder + '=/shoal'
+  endforeach
+  add_project_arguments('-flto', '-ffat-lto-objects', absolute_names, language: 'cpp')
+  without_lto = ['-fno-lto']
+  add_project_link_arguments(without_lto, language: 'cpp')
+  # The link generates the code, so it needs the compiler's flags too. Its plain -flto cancels -fno-lto. With DWARF 5,
+  # the addr2line of binutils 2.40 would call one source file of each partition `<artificial>`.
+  lto_link_args = ['-flto', '-flto=auto', '-gdwarf-4'] + release_args + protections + absolute_names
+  if get_option('werror')
+    lto_link_args += ['-Werror=odr', '-Werror=lto-type-mismatch']
+  endif
+endif
 
 # One include root a folder, each holding only that folder under its own name. A target sees the roots of the folders
 # it was given as dependencies and no others, so that `#include "reactor/loop.h"` in a core does not compile.
@@ -134,6 +160,7 @@ else
   summary('Mbed TLS', fs.read(mbedtls_source / 'debian/changelog').split()[1].strip('()'))
   mbedtls_headers = declare_dependency(include_directories: 'src/release', compile_args: [
     '-isystem' + mbedtls_source / 'include', '-ffile-prefix-map=' + mbedtls_source + '=mbedtls',
+    '-fdebug-prefix-map=' + mbedtls_source + '=/shoal/mbedtls',  # Link-time optimisation needs an absolute name.
     '-DMBEDTLS_USER_CONFIG_FILE="mbedtls_options.h"'])
   mbedtls_files = run_command('sh', '-c', 'LC_ALL=C ls "$0"/library/*.c', mbedtls_source, check: true).stdout()
   mbedtls = [mbedtls_headers, declare_dependency(link_with: static_library('mbedtls', mbedtls_files.strip().split('\n'),

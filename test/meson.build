@@ -1,6 +1,6 @@
 doctest_args = ['-DDOCTEST_CONFIG_NO_EXCEPTIONS_BUT_WITH_ALL_ASSERTS', '-I' + meson.current_source_dir()]
 if is_static
-  doctest_args += '-g0'
+  doctest_args += ['-g0'] + without_lto
 endif
 # doctest has no .pc in Debian; the header is all that is needed.
 if not cpp.has_header('doctest/doctest.h')

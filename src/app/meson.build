@@ -18,7 +18,7 @@ app_dep = declare_dependency(link_with: app_lib, compile_args: app_root, depende
 
 if is_static
   link_map = meson.current_build_dir() / 'shoal.map'
-  release_link_args = ['-Wl,-Map=' + link_map]
+  release_link_args = lto_link_args + ['-Wl,-Map=' + link_map]
   order = []
   if get_option('link_order') != ''  # packaging/release/build makes one.
     order = files(get_option('link_order'))

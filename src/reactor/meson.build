@@ -19,5 +19,5 @@ reactor_sources += files('net/blocking_stream.cc')
 # Outside the unity build: it needs the kernel's <linux/tcp.h>, which clashes with the C library's header.
 tcp_table = static_library('tcp-table', 'net/tcp_table.cc', implicit_include_directories: false, cpp_args: reactor_root,
   dependencies: base_dep)
-reactor_lib = static_library('reactor', reactor_sources, link_whole: tcp_table, implicit_include_directories: false, cpp_args: reactor_root, dependencies: [base_dep, uv, cares])
+reactor_lib = static_library('reactor', reactor_sources, link_with: tcp_table, implicit_include_directories: false, cpp_args: reactor_root, dependencies: [base_dep, uv, cares])
 reactor_dep = declare_dependency(link_with: reactor_lib, compile_args: reactor_root, dependencies: [base_dep, uv, cares])

@@ -11,10 +11,30 @@ from rig.platforms.release_program import releases
 
 FLAGS = {"amd64": "-fcf-protection=full", "arm64": "-mbranch-protection=standard"}
 LANDING_PAD = {"amd64": "endbr64", "arm64": "paciasp"}
-# docs/benchmarks.md promises under 4 MiB of resident memory. A release has 1.6 MiB of its binary resident in addition
+# docs/benchmarks.md promises about 4 MiB of resident memory. A release has 1.6 MiB of its binary resident in addition
 # to its private memory, so the private limits leave room for that.
 PRIVATE_MIB, RESIDENT_MIB = {"task": 1.25, "sidecar": 2.25}, 4
 CALL = re.compile(r"\t(?:call|bl)\s+(?:0x)?([0-9a-f]+)")
+INSPECTED = ("shoal::reactor::spawn", "shoal::assertion_failed", "shoal::swim::Core::send_sealed")
+
+
+def callees(code, functions):
+    """Returns the addresses that the disassembled code calls. `functions` maps an address to (name, size)."""
+    return {int(address, 16) for address in CALL.findall(code)} & functions.keys()
+
+
+def reaches_library_assertion(release, functions, code):
+    """Returns true if the code calls libstdc++'s handler of a failed check, directly or through templates of the
+    standard library that the compiler has not inlined."""
+    pending, seen = callees(code, functions), set()
+    while pending:
+        seen.add(address := pending.pop())
+        name, size = functions[address]
+        if "__glibcxx_assert_fail" in name:
+            return True
+        if name.startswith("std::"):
+            pending |= callees(release.disassembly(address, size), functions) - seen
+    return False
 
 
 @test(seconds=60)
@@ -33,21 +53,19 @@ def test_the_release_has_the_compilers_protections_in_shoals_own_code(scene):
     in the binary would prove nothing, because the statically linked Debian libraries also use it."""
     for release in releases():
         units = release.tool("readelf", "--debug-dump=info", "--dwarf-depth=1", release.symbols)
+        # The units in /shoal/ include those that the link compiles, which take their flags from its command line.
         ours = [flags for flags, name in re.findall(r"DW_AT_producer(.*)\n.*\n.*DW_AT_name.*: (.*)", units)
-                if name.startswith(("src/", "./src/", "proto/", "mbedtls/"))]
+                if name.startswith(("/shoal/", "src/", "./src/", "proto/", "mbedtls/"))]
         check(len(ours) > 15, f"only {len(ours)} of shoal's compilation units were found")
         for flag in ("-fstack-protector-strong", "-fstack-clash-protection", FLAGS[release.architecture]):
             check(all(flag in flags.split() for flags in ours), f"{release.architecture}: not all code has {flag}")
 
-        names = {address: name for name, address, _ in release.functions()}
-        code = ""
-        for function in ("shoal::reactor::spawn", "shoal::assertion_failed", "shoal::swim::Core::send_sealed"):
-            address, size = release.function(function)
-            code += release.tool("objdump", "-d", f"--start-address={address}", f"--stop-address={address + size}",
-                                 release.path)
-        called = " ".join(names.get(int(address, 16), "?") for address in CALL.findall(code))
-        for wanted in ("__stack_chk_fail", "__fprintf_chk", "__glibcxx_assert_fail"):
+        functions = {address: (name, size) for name, address, size in release.functions()}
+        code = "".join(release.disassembly(*release.function(name)) for name in INSPECTED)
+        called = " ".join(functions[address][0] for address in callees(code, functions))
+        for wanted in ("__stack_chk_fail", "__fprintf_chk"):
             check(wanted in called, f"{release.architecture}: no call of {wanted} among {called}")
+        check(reaches_library_assertion(release, functions, code), f"{release.architecture}: no checks of libstdc++")
         check(LANDING_PAD[release.architecture] in code, f"{release.architecture}: no control-flow protection")
 
 
@@ -74,7 +92,7 @@ def test_the_release_is_within_its_budget_of_size_and_memory(scene):
     for release in releases():
         size = os.path.getsize(release.path)
         scene.say(f"{release.architecture}: {size} bytes")
-        check(size <= 8_900_000, f"{release.architecture} has {size} bytes")
+        check(size <= 8_100_000, f"{release.architecture} has {size} bytes")
     # Measure a fresh copy. If another program has read the binary from disk, Linux caches it in larger pages, which
     # inflates the resident size.
     program = shutil.copy(SHOAL, scene.dir)

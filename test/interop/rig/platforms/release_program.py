@@ -41,6 +41,9 @@ class Release:
         check(len(found) == 1, f"{len(found)} functions are called {name}")
         return found[0]
 
+    def disassembly(self, address, size):
+        return self.tool("objdump", "-d", f"--start-address={address}", f"--stop-address={address + size}", self.path)
+
 
 def releases():
     """Returns the release binaries, with the native one first. Skips the test if the binary under test is not
