@@ -79,7 +79,15 @@ unit_targets() {  # Usage: unit_targets DIRECTORY...
 build_mbedtls() { "$root/packaging/release/mbedtls" "$mbedtls"; }
 # Builds these targets of the release build, or all of them. Only one ninja at a time may work in a directory.
 compile_release() { need mbedtls && BUILD_TARGETS=$* BUILD_OPTIONS=$as_released need_test_build "$gcc"; }
-build_program() { compile_release src/app/shoal src/app/LICENSE.third-party test/shoal-counted; }
+
+# The build directory outlives a commit, so a link that reused old code would make every test run the wrong program.
+build_program() {
+  compile_release src/app/shoal src/app/LICENSE.third-party test/shoal-counted || return 1
+  local commit
+  commit=$("$amd64" version | sed -n 's/^commit: //p')
+  grep -qF "\"$commit\"" "$gcc/src/app/commit.cc" || { echo "$amd64 still has the code of commit $commit" && false; }
+}
+
 build_gcc() { need program && compile_release; }
 build_released() { "$root/test/released"; }
 # shellcheck disable=SC2086  # The gate limits the files and the time with these options.
