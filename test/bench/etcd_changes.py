@@ -5,7 +5,7 @@ The three proxies share one etcd and three servers. Each proxy has a client that
 connection. In each round, the keys of a fourth server are put into etcd and deleted two seconds later. Two times are
 measured:
 
-    put       from etcd's confirmation of the put until the fourth server's first response
+    put       from etcd's confirmation of the put until the fourth server's first response, or 0 if that came earlier
     delete    from etcd's confirmation of the delete until that server's last response, or 0 if that came earlier
 
 The controller is interop/programs/etcd_controller.py. It checks the new file with `haproxy -c`, renames it into place,
@@ -90,12 +90,14 @@ def row(name, ms):
 
 
 def felt(client, changes):
-    """Returns two lists of milliseconds: from each put to the first response, and from each delete to the last."""
+    """Returns two lists of milliseconds: from each put to the first response, and from each delete to the last.
+
+    A round begins when its put is sent, because a proxy can act on the put before etcd's confirmation arrives here."""
     times, coming, going = client.times(), [], []
-    for (put, deleted), end in zip(changes, [put for put, _ in changes[1:]] + [float("inf")]):
-        answers = [t for t in times if put <= t < end]
+    for (sent, put, deleted), end in zip(changes, [sent for sent, _, _ in changes[1:]] + [float("inf")]):
+        answers = [t for t in times if sent <= t < end]
         if answers:
-            coming.append((answers[0] - put) * 1000)
+            coming.append(max(answers[0] - put, 0) * 1000)
             going.append(max(answers[-1] - deleted, 0) * 1000)
     return coming, going
 
@@ -125,11 +127,12 @@ def measured(rounds):
         clients = {name: Client(proxy.http_port, "fourth") for name, proxy in proxies.items()}
         changes = []
         for _ in range(rounds):
+            sent = time.monotonic()
             put = gateway.do("put", entries)
             time.sleep(SECONDS_IN)  # The fourth server must start getting requests within this time.
             deleted = gateway.do("delete_range", entries)
             time.sleep(SECONDS_OUT)  # The fourth server must stop getting requests within this time.
-            changes.append((put, deleted))
+            changes.append((sent, put, deleted))
         times = {name: felt(client, changes) for name, client in clients.items()}
         rows = [row(f"{what}: {name}", both[i]) for i, what in enumerate((
             "put to first response", "delete to last response"))

@@ -10,6 +10,7 @@ import unittest
 import unittest.mock
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import etcd_changes  # noqa: E402
 import faults  # noqa: E402
 import figures  # noqa: E402
 import proxies  # noqa: E402
@@ -136,6 +137,12 @@ class Written(unittest.TestCase):
         for by in ("test/bench/run", "sim-results"):
             begin, end = (page.find(f"<!-- {word}: written by {by} -->") for word in ("begin", "end"))
             self.assertTrue(0 < begin < end, by)
+
+
+class EtcdRounds(unittest.TestCase):
+    def test_a_response_before_the_confirmation_of_a_put_belongs_to_that_put(self):
+        client = unittest.mock.Mock(times=lambda: [1.5, 3.25, 5.25, 6, 7.5])
+        self.assertEqual(etcd_changes.felt(client, [(0, 1, 3), (5, 5.5, 7)]), ([500, 0], [250, 500]))
 
 
 if __name__ == "__main__":
