@@ -5,6 +5,7 @@
 
 #include "config/joined_values.h"
 #include "config/limits.h"
+#include "config/misspelt_variables.h"
 #include "config/text.h"
 #include "config/words.h"
 
@@ -13,19 +14,6 @@ namespace {
 
 constexpr std::string_view kPrefix = "SHOAL_";
 constexpr std::string_view kJoinSrv = "SHOAL_JOIN_SRV";
-
-/// The setting's variable that is meant by a name with a byte-order mark, `export` or small letters in it; empty for
-/// all others. It is not taken for the setting: under such a name the value, perhaps a key, goes on to the worker.
-std::string meant_variable(std::string_view name, const std::vector<std::string>& known) {
-  if (name.size() > 128 || name.substr(0, kPrefix.size()) == kPrefix) return {};
-  name = trimmed(name);
-  constexpr std::string_view kExport = "export ";
-  if (name.substr(0, kExport.size()) == kExport) name = trimmed(name.substr(kExport.size()));
-  for (const std::string& variable : known) {
-    if (variable.size() == name.size() && lowered(variable) == lowered(name)) return variable;
-  }
-  return {};
-}
 
 /// What shoal gives its own children (task/worker_env, app/keeper/proxy_process), who may run `shoal` in their turn.
 /// A SHOAL_PORT without SHOAL_ADDR is somebody else's: a container link's, or meant as a setting.
@@ -39,19 +27,12 @@ bool is_set_by_shoal(std::string_view name, std::span<const std::string> variabl
   return is_for_workers && has("SHOAL_ADDR=") && has("SHOAL_PORT=");
 }
 
-bool is_value(const Setting& setting, std::string_view text) {
-  Words words;
-  Config config;
-  return words_from_text(setting, text, words).empty() && !words.empty() && tidy_words(setting, words).empty() &&
-         setting.apply(setting, words, {config}).empty();
-}
-
 /// `docker --env-file` takes a comment behind a value for a part of it. It is left out where that alone makes a value.
 std::string_view without_comment(const Setting& setting, std::string_view text) {
   const std::size_t space = std::min(text.find(" #"), text.find("\t#"));
-  if (space == std::string_view::npos || is_value(setting, text)) return text;
+  if (space == std::string_view::npos || takes_text(setting, text)) return text;
   const std::string_view value = trimmed(text.substr(0, space));
-  return value.empty() || is_value(setting, value) ? value : text;
+  return value.empty() || takes_text(setting, value) ? value : text;
 }
 
 /// Returns the long variable of each row of the table, followed by the short one of each row. A name may be empty.
@@ -62,11 +43,13 @@ std::vector<std::string> variable_names() {
   return names;
 }
 
-/// Returns the key of the setting that has this variable, or nothing. `names` comes from variable_names.
-std::string_view key_of_variable(std::string_view variable, const std::vector<std::string>& names) {
-  const auto found = std::find(names.begin(), names.end(), variable);
-  if (variable.empty() || found == names.end()) return {};
-  return settings()[static_cast<std::size_t>(found - names.begin()) % settings().size()].key;
+/// The error does not show the value, which may be a key.
+bool refuse_if_misspelt(std::string_view name, std::string_view value, std::vector<Problem>& problems) {
+  const std::string meant = value.empty() || problems.size() >= kProblemsMax ? "" : meant_variable(name, value);
+  if (meant.empty()) return false;
+  const std::string place = "env " + (name.starts_with(kPrefix) ? abridged(name) : in_quotes(name));
+  problems.push_back({place, {}, place + ": is not a setting of shoal; write " + meant + ", or remove the variable"});
+  return true;
 }
 
 /// SHOAL_JOIN_SRV=NAME is SHOAL_JOIN=srv:NAME. Like the two flags, the two variables add up.
@@ -112,14 +95,12 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
     const std::size_t equals = all.find('=');
     if (equals == std::string_view::npos) continue;
     const std::string_view name = all.substr(0, equals);
-    if (const std::string meant = meant_variable(name, names); !meant.empty()) {
-      const std::string odd = "env " + in_quotes(name);
-      warnings.push_back({odd, {}, odd + ": is not a setting of shoal and has no effect; its name has to be " + meant});
-      warnings.back().meant_key = key_of_variable(meant, names);
-    }
-    if (name.substr(0, kPrefix.size()) != kPrefix) continue;
     std::string_view value = all.substr(equals + 1);
     if (unquoted(value).empty()) value = {};
+    if (!name.starts_with(kPrefix)) {
+      refuse_if_misspelt(name, value, problems);
+      continue;
+    }
     const std::string place = "env " + abridged(name);
 
     if (name == kJoinSrv) {
@@ -155,14 +136,14 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
                           place + ": this setting " + kUnsupportedReason + "; remove the variable"});
       continue;
     }
-    if (warnings.size() >= kProblemsMax || is_set_by_shoal(name, variables)) continue;
+    if (is_set_by_shoal(name, variables) || is_injected(name, value)) continue;
+    if (refuse_if_misspelt(name, value, problems) || warnings.size() >= kProblemsMax) continue;
     std::vector<std::string_view> candidates;
     for (const std::string& known : names) {
       if (!known.empty()) candidates.push_back(known);
     }
     const std::string_view meant = nearest(name, candidates);
     warnings.push_back({place, {}, place + ": is not a setting of shoal and has no effect" + did_you_mean(meant)});
-    if (!value.empty()) warnings.back().meant_key = key_of_variable(meant, names);
   }
   if (!srv_names.empty()) add_srv_seeds(srv_names, shorts, problems);
   add_short_variables(std::move(shorts), given, warnings);

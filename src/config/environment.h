@@ -10,7 +10,7 @@
 namespace shoal::config {
 
 /// Appends what `variables` ("NAME=value", as in environ) sets. A variable with an empty value counts as not set. A
-/// variable that begins with SHOAL_ and is no setting is a warning only: container links inject SHOAL_PORT=tcp://...
+/// variable that nearly has a setting's name is an error, and any other that begins with SHOAL_ is a warning.
 void load_environment(std::span<const std::string> variables, std::vector<Given>& given, std::vector<Problem>& problems,
                       std::vector<Problem>& warnings);
 

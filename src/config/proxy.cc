@@ -287,13 +287,6 @@ void settle_proxy(const Sources& sources, Loaded& loaded) {
 void check_routed_services(Loaded& loaded) {
   const Config& config = loaded.config;
   if (config.role == Role::kSidecar) return;
-  // A misspelt variable may have been meant to protect a route, so the task must not start without that option.
-  for (const Problem& warning : loaded.warnings) {
-    if (warning.meant_key != "task.route_option") continue;
-    loaded.errors.push_back(
-        {warning.place, "task.route_option",
-         warning.place + ": seems to be meant for task.route_option; write SHOAL_ROUTE_OPTION, or remove it"});
-  }
   const bool has_bare_keys = !config.etcd.endpoints.empty() && config.etcd.value != EtcdValue::kJson;
   for (const Service& service : config.task.services) {
     const bool is_only = service.name.empty();

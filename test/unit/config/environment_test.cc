@@ -85,13 +85,46 @@ TEST_CASE("the worker's command is a JSON array") {
         0);
 }
 
-TEST_CASE("an unknown SHOAL_ variable is a warning that names the nearest, for container links inject such") {
-  const Read out = read({"SHOAL_PORT=tcp://10.0.0.1:80", "SHOAL_TASK_WIEGHT=7"});
-  CHECK(out.problems.empty());
-  CHECK(out.given.empty());
-  REQUIRE(out.warnings.size() == 2);
-  CHECK(out.warnings[0].text.find("env SHOAL_PORT: is not a setting of shoal") == 0);
-  CHECK(out.warnings[1].text.find("did you mean SHOAL_TASK_WEIGHT?") != std::string::npos);
+TEST_CASE("a variable that nearly has a setting's name is an error, which names the right one and hides the value") {
+  const std::string key = "ISIjJCUmJygpKissLS4vMA==";
+  const std::pair<std::string, std::string> rows[] = {
+      {"SHOAL_REQUIRE_TOKENS=enabled", "SHOAL_REQUIRE_TOKEN"},
+      {"SHOAL_TRUST_REQUIRED_TOKENS=true", "SHOAL_TRUST_REQUIRE_TOKEN"},
+      {"SHOAL_PROXY_REQUIRE_TOKEN=true", "SHOAL_TRUST_REQUIRE_TOKEN"},
+      {"SHOAL_ROUTES=a.test", "SHOAL_ROUTE"},
+      {"SHOAL_ROUTE_OPTS=auth=staff", "SHOAL_ROUTE_OPTION"},
+      {"SHOAL_BAKEND=a", "SHOAL_BACKEND"},
+      {"SHOAL_JION=proxy", "SHOAL_JOIN"},
+      {"SHOAL_DOMAINS=a.test", "SHOAL_PROXY_DOMAINS"},
+      {"SHOAL_KEY=" + key, "SHOAL_GOSSIP_KEY"},
+      {"SHOAL_GOSSIPKEY=" + key, "SHOAL_GOSSIP_KEY"},
+      {"SHAOL_GOSSIP_KEY=" + key, "SHOAL_GOSSIP_KEY"},
+      {"\xef\xbb\xbfSHOAL_GOSSIP_KEY=" + key, "SHOAL_GOSSIP_KEY"},
+      {"export SHOAL_TASK_WEIGHT=7", "SHOAL_TASK_WEIGHT"},
+      {"shoal_routes=a.test", "SHOAL_ROUTE"},
+  };
+  for (const auto& row : rows) {
+    CAPTURE(row.first);
+    const Read out = read({row.first});
+    CHECK((out.given.empty() && out.warnings.empty()));
+    REQUIRE(out.problems.size() == 1);
+    CHECK(out.problems[0].text.ends_with("write " + row.second + ", or remove the variable"));
+    CHECK(out.problems[0].text.find(key) == std::string::npos);
+  }
+}
+
+TEST_CASE("any other SHOAL_ variable is a warning, unless a platform injects it") {
+  for (const char* own : {"SHOAL_VERSION=1.0.0", "SHOAL_BIN=/usr/bin/shoal", "SHOAL_ENV=production", "SHOAL_HOME=/opt",
+                          "SHOAL_USER=shoal", "SHOAL_WORKER_ID=3", "SHOAL_PROXY_IP=10.0.0.1", "SHOAL_ROUTES="}) {
+    CAPTURE(own);
+    const Read out = read({own});
+    CHECK((out.problems.empty() && out.warnings.size() == 1));
+  }
+  const Read out =
+      read({"SHOAL_PORT=tcp://10.0.0.1:80", "SHOAL_SERVICE_HOST=10.0.0.1", "SHOAL_SERVICE_PORT=80",
+            "SHOAL_SERVICE_PORT_GOSSIP=7946", "SHOAL_PORT_7946_UDP_ADDR=10.0.0.1", "SHOAL_GOSSIP_PORT=udp://10.0.0.1:1",
+            "SHOAL_TASK_SERVICE_HOST=10.0.0.1", "SHOAL_NAME=/web/shoal", "SHELL=/bin/sh", "GOAL_WEIGHT=1"});
+  CHECK((out.given.empty() && out.problems.empty() && out.warnings.empty()));
 }
 
 TEST_CASE("what shoal sets for a worker, a check or HAProxy is no warning") {
@@ -131,20 +164,6 @@ TEST_CASE("a comment that may be a part of the value stays, and is said without 
   CHECK(out.warnings[1].text.find("hunter2") == std::string::npos);
 }
 
-TEST_CASE("a variable whose name is spoilt has no effect, and its right name is said") {
-  const Read out =
-      read({"\xef\xbb\xbfSHOAL_GOSSIP_KEY=hunter2", "export SHOAL_TASK_WEIGHT=7", "shoal_gossip_join=a", "port=1"});
-  CHECK(out.given.empty());
-  CHECK(out.problems.empty());
-  REQUIRE(out.warnings.size() == 3);
-  CHECK(out.warnings[0].text.find("its name has to be SHOAL_GOSSIP_KEY") != std::string::npos);
-  CHECK(out.warnings[0].text.find("hunter2") == std::string::npos);
-  CHECK(out.warnings[1].text ==
-        "env \"export SHOAL_TASK_WEIGHT\": is not a setting of shoal and has no effect; its name has "
-        "to be SHOAL_TASK_WEIGHT");
-  CHECK(out.warnings[2].text.find("SHOAL_GOSSIP_JOIN") != std::string::npos);
-}
-
 TEST_CASE("each short flag has a variable, which is nobody else's") {
   std::size_t count = 0;
   for (const Setting& setting : settings()) {
@@ -164,7 +183,6 @@ TEST_CASE("each short flag has a variable, which is nobody else's") {
   CHECK(count >= 25);
   CHECK(short_variable_of(*find_setting("task.strip_prefix")) == "SHOAL_STRIP_PREFIX");
   CHECK(read({"SHOAL_JOIN_SRV=b,c", "SHOAL_JOIN=a"}).given.at(0).words == Words{"a", "srv:b", "srv:c"});
-  CHECK(read({"SHOAL_ROUTES=a"}).warnings.at(0).text.find("did you mean SHOAL_ROUTE?") != std::string::npos);
 }
 
 TEST_CASE("the long variable wins over the short one in any order, and a difference is a warning") {
