@@ -14,7 +14,7 @@ services:
     build: {context: .., dockerfile: packaging/Dockerfile, target: haproxy, args: {SHOAL: "${SHOAL:-compiled}"}}
     command: [proxy, --proxy-http, "8080"]
     environment:
-      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     ports: ["127.0.0.1:8080:8080"]  # For this machine alone.
     # Routes, certificates and the cluster's members. It gets its owner from the image.
@@ -33,7 +33,7 @@ services:
     scale: 3
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
-      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     # Stopped before HAProxy, which answers it then: a `down` of all takes a second or two.
     depends_on: [haproxy]
@@ -50,7 +50,7 @@ services:
     command: [task, --route, localhost/api, --, python3, /app/server.py]
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
-      SHOAL_GOSSIP_KEY:
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     depends_on: [haproxy]
     read_only: true

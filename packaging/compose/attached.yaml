@@ -16,7 +16,7 @@ services:
     command: [task, --attach, "8000"]
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
-      SHOAL_GOSSIP_KEY:  # The value comes from your shell, if set. Use a different key in each environment.
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     network_mode: service:app
     # Compose stops shoal before the app, so the app keeps running until it is drained. When Compose restarts the app,

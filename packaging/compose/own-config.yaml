@@ -17,7 +17,7 @@ services:
       SHOAL_HAPROXY_SERVER_OPTIONS: >-
         check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
         observe layer4 error-limit 5 on-error mark-down
-      SHOAL_GOSSIP_KEY:  # The value comes from your shell, if set. Use a different key in each environment.
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     ports: ["127.0.0.1:8080:8080"]  # Only this machine can connect.
     volumes:
@@ -36,7 +36,7 @@ services:
     scale: 3
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
-      SHOAL_GOSSIP_KEY:  # The value comes from your shell, if set. Use a different key in each environment.
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     # Compose stops the workers first, so the sidecar is still running and can confirm the drain. With this order,
     # `docker compose down` takes only a second or two.

@@ -34,7 +34,7 @@ services:
       SHOAL_HAPROXY_SERVER_OPTIONS: >-
         check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
         observe layer4 error-limit 5 on-error mark-down
-      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     volumes:
       - admin:/run/haproxy
@@ -50,7 +50,7 @@ services:
     build: {context: ../.., dockerfile: packaging/Dockerfile, target: worker, args: {SHOAL: "${SHOAL:-compiled}"}}
     environment:
       SHOAL_GOSSIP_JOIN: sidecar
-      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     depends_on: [haproxy]
     read_only: true

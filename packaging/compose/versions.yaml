@@ -11,7 +11,7 @@ services:
     scale: 2
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
-      SHOAL_GOSSIP_KEY:
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
       SHOAL_NODE_TAGS: version=${DEPLOY_VERSION:-v1}
       SHOAL_TASK_ROUTE: app.localhost

@@ -23,7 +23,7 @@ services:
     command: [python3, -m, http.server, "8000"]
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
-      SHOAL_GOSSIP_KEY:  # The value comes from your shell, if set. Use a different key in each environment.
+      SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     volumes: ["program:/shoal:ro"]
     depends_on:

@@ -128,6 +128,12 @@ Changes take_changes(const Loaded& anew, Loaded& in_force, std::string_view sect
     if (now == nullptr) note(value);
     note_removed_rule(value, now, out.removed_rules);
   }
+  // A new seed or network moves gossip off loopback, but its socket stays where it is until a restart.
+  const bool must_rebind = in_force.config.gossip.is_loopback_by_default && !anew.config.gossip.is_loopback_by_default;
+  if (must_rebind && out.for_restart.empty()) {
+    out.waiting.emplace_back("gossip.bind");
+    out.for_restart.emplace_back("gossip.bind");
+  }
   for (const Setting& setting : settings()) {
     if (setting.reload != nullptr && setting.same_as.empty() && is_reloaded(setting))
       setting.reload(anew.config, in_force.config);

@@ -106,9 +106,10 @@ struct Gossip {
   Timing timing;
   std::uint32_t members_max = 0;
   Duration reap_after{};
-  std::vector<Cidr> allow;        // Empty: everybody.
-  bool is_allow_implied = false;  // Nobody has set `allow`: config/local.h has filled it.
-  bool public_needs_key = false;
+  std::vector<Cidr> allow;  // Empty: gossip/admission.h decides.
+  bool public_needs_key = true;
+  /// True if `bind` is on loopback only because there is no key and no setting names a network (config/local.h).
+  bool is_loopback_by_default = false;
   /// The AES key, decoded: 16, 24 or 32 bytes. Empty: none. Never together with keyring_file.
   std::vector<std::uint8_t> key;
   std::string keyring_file;  // serf's JSON keyring; rewritten when keys change. Empty: none.
@@ -116,7 +117,6 @@ struct Gossip {
   std::string snapshot_dir;  // Where `<role>.snapshot` is kept. Empty: none is written and none is read.
 
   [[nodiscard]] bool has_key() const { return !key.empty() || !keyring_file.empty(); }
-  [[nodiscard]] bool refuses_public() const { return enabled && public_needs_key && !has_key(); }
 };
 
 /// Where a running shoal listens for `shoal members` and the like.

@@ -26,6 +26,7 @@ void default_to_ipv6(Loaded& loaded, bool has_v4_loopback) {
     if (address.is_unspecified()) address = *IpAddress::parse("::");
   };
   if (!spells_out_ipv4(loaded, "gossip.bind")) widen(config.gossip.bind.addr);
+  if (config.gossip.is_loopback_by_default && !has_v4_loopback) config.gossip.bind.addr = *IpAddress::parse("::1");
   // With task.attach we replace even an explicit 0.0.0.0. shoal does not bind that address, since the attached server
   // has its own socket. So the user's 0.0.0.0 means "the server listens on any address", and is not a choice of IPv4.
   const auto widen_service = [&](Endpoint& listen, bool is_bare) {

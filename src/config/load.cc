@@ -65,7 +65,7 @@ class Loader {
     check_task();
     if (out_.config.role != Role::kSidecar) check_probes();
     settle_local(out_);
-    settle_public_needs_key(out_);
+    settle_keyless_gossip(out_);
     if (out_.errors.size() >= kProblemsMax) {
       out_.errors.resize(kProblemsMax);
       out_.errors.push_back({{}, {}, "there may be more errors; correct these first"});
@@ -334,7 +334,7 @@ class Loader {
     for (const Given& value : out_.values) {
       // gossip.advertise says what a task writes into etcd, too.
       const std::string_view key = value.setting->key;
-      if (key == "gossip.public_needs_key") continue;  // The package sets it for every shoal of a host.
+      if (key == "gossip.public_needs_key") continue;  // A shoal.env may set it for every shoal of a host.
       if (is_changed(&value) && key.substr(0, 7) == "gossip." && &value != enabled && key != "gossip.advertise")
         warn(value, "has no effect: gossip.enabled is false");
     }

@@ -10,8 +10,6 @@
 namespace shoal::config {
 namespace {
 
-constexpr std::size_t kAllowedRangesMax = 32;  // gossip.allow may have at most this many entries.
-
 void refuse_beside_local(Loaded& loaded, std::string_view key, std::string_view fix) {
   const std::string origin = to_text(loaded.value_of("node.local")->origin);
   loaded.refuse(key, "contradicts node.local (" + origin + "), which keeps shoal on loopback; " + std::string(fix) +
@@ -54,12 +52,7 @@ void keep_gossip_local(Loaded& loaded) {
     gossip.join.push_back({Seed::Kind::kAddress, proxy, {}, proxy.port, std::string(to_text(proxy).view())});
     derive(loaded, "gossip.join", gossip.join.back().text);
   }
-  if (gossip.allow.empty()) {
-    for (const Cidr& range : private_ranges()) {
-      if (range.addr.is_loopback()) gossip.allow.push_back(range);
-    }
-    gossip.is_allow_implied = true;
-  } else if (!is_in(gossip.allow, gossip.bind.addr)) {
+  if (!gossip.allow.empty() && !is_in(gossip.allow, gossip.bind.addr)) {
     refuse_beside_local(loaded, "gossip.allow", "remove it");
   }
 }
@@ -94,23 +87,6 @@ void keep_services_local(Loaded& loaded) {
   }
 }
 
-/// Reports an error for an environment variable that looks like a misspelling of task.route or task.backend. The task
-/// would otherwise join the default backend and get another service's requests. Without node.local, the misspelling is
-/// only a warning, because earlier releases accept it and an upgrade must not stop such tasks from starting.
-void refuse_misspelt_route(Loaded& loaded) {
-  for (const char* key : {"task.route", "task.backend", "task.service"}) {
-    if (loaded.is_given(key)) return;
-  }
-  for (const Problem& warning : loaded.warnings) {
-    if (warning.meant_key != "task.route" && warning.meant_key != "task.backend") continue;
-    const std::string key(warning.meant_key);
-    loaded.errors.push_back({warning.place, key,
-                             warning.place + ": seems to be meant for " + key +
-                                 ", without which this task would get the default backend's requests; correct the "
-                                 "variable's name, or remove it"});
-  }
-}
-
 }  // namespace
 
 void settle_local(Loaded& loaded) {
@@ -119,10 +95,7 @@ void settle_local(Loaded& loaded) {
   // configuration with errors, because its fields may be invalid.
   if (!config.node.local || !config.role || !loaded.errors.empty()) return;
   keep_gossip_local(loaded);
-  if (config.role == Role::kTask) {
-    keep_services_local(loaded);
-    refuse_misspelt_route(loaded);
-  }
+  if (config.role == Role::kTask) keep_services_local(loaded);
   if (config.http.bind && !config.http.bind->addr.is_loopback()) {
     refuse_beside_local(loaded, "http.bind", "write only the port");
   }
@@ -135,19 +108,16 @@ void settle_local(Loaded& loaded) {
   }
 }
 
-void settle_public_needs_key(Loaded& loaded) {
+void settle_keyless_gossip(Loaded& loaded) {
   Gossip& gossip = loaded.config.gossip;
-  if (!gossip.refuses_public() || !gossip.allow.empty()) return;
-  gossip.allow.assign(private_ranges().begin(), private_ranges().end());
-  gossip.is_allow_implied = true;
-}
-
-void allow_own_addresses(Gossip& gossip, std::span<const IpAddress> addresses) {
-  if (!gossip.is_allow_implied) return;
-  for (const IpAddress& address : addresses) {
-    if (address.is_link_local() || is_in(gossip.allow, address) || gossip.allow.size() == kAllowedRangesMax) continue;
-    gossip.allow.push_back({address.unmapped(), static_cast<std::uint8_t>(address.is_v4() ? 32 : 128)});
-  }
+  if (!loaded.config.role || !gossip.enabled || gossip.has_key() || loaded.config.node.local) return;
+  // Compare values, because a file from `shoal config print` spells out the default of gossip.advertise.
+  const bool names_network = !gossip.join.empty() || !gossip.allow.empty() || loaded.is_given("gossip.bind") ||
+                             (loaded.is_given("gossip.advertise") && gossip.advertise.kind != Advertise::Kind::kAuto);
+  if (names_network) return;
+  gossip.bind.addr = IpAddress::v4(127, 0, 0, 1);
+  gossip.is_loopback_by_default = true;
+  derive(loaded, "gossip.bind", "127.0.0.1");
 }
 
 }  // namespace shoal::config

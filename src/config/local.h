@@ -1,8 +1,6 @@
-// Implements node.local and gossip.public_needs_key, which keep outsiders from joining a cluster that has no encryption
-// key. Both work by changing the defaults of other settings, so little other code needs to know about them.
+// Keeps gossip on loopback, if node.local asks for that or if nothing else would keep outsiders from joining. Both work
+// by changing the defaults of other settings, so little other code needs to know about them.
 #pragma once
-
-#include <span>
 
 #include "config/load.h"
 
@@ -13,12 +11,7 @@ namespace shoal::config {
 /// REQUIRES: task.services has been filled in.
 void settle_local(Loaded& loaded);
 
-/// Restricts gossip to private addresses if gossip.public_needs_key is true, but neither an encryption key nor
-/// gossip.allow is set.
-void settle_public_needs_key(Loaded& loaded);
-
-/// Adds this host's addresses to gossip.allow, if that list was filled by settle_local() or settle_public_needs_key()
-/// and not by the user. This admits members on the same machine that do not advertise a loopback address.
-void allow_own_addresses(Gossip& gossip, std::span<const IpAddress> addresses);
+/// Binds gossip to loopback if it has no key, and none of gossip.join, bind, advertise and allow names a network.
+void settle_keyless_gossip(Loaded& loaded);
 
 }  // namespace shoal::config

@@ -112,9 +112,7 @@ bool shown(const Setting& setting, const Loaded& loaded) {
 }  // namespace
 
 std::string unset_text(const Setting& setting, const Loaded& loaded) {
-  if (setting.key == "gossip.allow" && loaded.config.gossip.is_allow_implied) {
-    return loaded.config.node.local ? "this host's addresses" : "private addresses, and this host's";
-  }
+  if (setting.key == "gossip.allow" && loaded.config.gossip.bind.addr.is_loopback()) return "this host's addresses";
   for (const Given& value : loaded.derived) {
     if (value.setting == &setting && setting.key.starts_with("gossip.")) return value.words[0];
   }

@@ -136,8 +136,6 @@ struct Problem {
   std::string place;  // As to_text(Origin); may be empty.
   std::string key;    // May be empty.
   std::string text;   // The whole message.
-  /// If the problem is a misspelt variable, this is the key of the setting that was probably meant.
-  std::string_view meant_key{};
 };
 
 /// "PLACE: KEY = VALUE: WHAT", the value of a secret left out.

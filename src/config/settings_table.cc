@@ -139,11 +139,6 @@ std::string set_check(const Setting& setting, const Words& words, const Destinat
   return read_check(setting.key.substr(setting.key.rfind('_') + 1), words, check);
 }
 
-void reload_allow(const Config& from, Config& to) {
-  to.gossip.allow = from.gossip.allow;
-  to.gossip.is_allow_implied = from.gossip.is_allow_implied;
-}
-
 // The table below gives the limits of durations in nanoseconds.
 
 constexpr std::int64_t kMs = 1'000'000;
@@ -188,7 +183,7 @@ constexpr Setting kWrittenRows[] = {
     {.key = "gossip.bind", .flag = "--bind", .unit = "ADDRESS[:PORT]",
      .otherwise = "sidecar 0.0.0.0:7946; task 0.0.0.0 and the first free port of 7947 to 7999, else any",
      .example = "\"0.0.0.0:7946\"",
-     .help = "Gossip listen address, UDP and TCP; [::] is dual-stack, and the default on IPv6-only hosts.",
+     .help = "Gossip listen address, UDP and TCP; 127.0.0.1 unless a key, join, advertise or allow is set.",
      .apply = &set_read<&read_bind, &Config::gossip, &Gossip::bind>},
     {.key = "gossip.udp_port", .type = Type::kInteger, .unit = "PORT", .otherwise = "that of gossip.bind",
      .example = "7951", .help = "UDP port, where a port mapping cannot have one container port for TCP and UDP.",
@@ -211,9 +206,11 @@ constexpr Setting kWrittenRows[] = {
     {.key = "gossip.reap_after", .type = Type::kDuration, .unit = kTime, .fallback = "10m", .example = "\"10m\"",
      .help = "How long failed and left members are remembered.", .least = kMinute, .most = 30 * kDay,
      .apply = &set_duration<&Config::gossip, &Gossip::reap_after>},
-    {.key = "gossip.allow", .flag = "--allow", .type = Type::kList, .unit = "CIDR", .otherwise = "all addresses",
+    {.key = "gossip.allow", .flag = "--allow", .type = Type::kList, .unit = "CIDR",
+     .otherwise = "with a key, all addresses; without, private addresses, this host's and the seeds'",
      .example = "[\"10.0.0.0/8\"]", .help = "Networks that members may join from.", .most = 32,
-     .apply = &set_list<&read_cidr, &Config::gossip, &Gossip::allow>, .reload = &reload_allow},
+     .apply = &set_list<&read_cidr, &Config::gossip, &Gossip::allow>,
+     .reload = &reload_field<&Config::gossip, &Gossip::allow>},
     {.key = "gossip.key", .flag = "-", .secret = true, .unit = "BASE64", .otherwise = "no encryption",
      .example = "\"T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=\"",
      .help = "AES key of 16, 24 or 32 bytes, from shoal keygen.",
@@ -222,8 +219,8 @@ constexpr Setting kWrittenRows[] = {
      .example = "\"/var/lib/shoal/keyring.json\"",
      .help = "serf keyring file, instead of gossip.key; updated by shoal keys.",
      .apply = &set_text<&check_file_path, &Config::gossip, &Gossip::keyring_file>},
-    {.key = "gossip.public_needs_key", .type = Type::kChoice, .unit = kFalseOrTrue, .fallback = "false",
-     .example = "true", .help = "Without a key, refuse gossip from public addresses, except those in gossip.allow.",
+    {.key = "gossip.public_needs_key", .type = Type::kChoice, .unit = kFalseOrTrue, .fallback = "true",
+     .example = "false", .help = "Without a key, ignore public addresses, except the seeds and gossip.allow.",
      .apply = &set_read<&read_bool, &Config::gossip, &Gossip::public_needs_key>},
     {.key = "gossip.label", .unit = "TEXT", .otherwise = "none", .example = "\"blue\"",
      .help = "Members with different labels ignore each other; serf agents have none.",

@@ -1,8 +1,8 @@
 # Builds the gossip library, which chooses the serf node's options, address and tags, sends its queries, and reports its
 # problems.
 gossip_sources = files(
+  'admission.cc',
   'contact.cc',
-  'exposure.cc',
   'gossip_troubles.cc',
   'join_gate.cc',
   'member_status.cc',

@@ -32,14 +32,6 @@ swim::Timing timing_of(const config::Gossip& gossip) {
 
 std::size_t members_max(const config::Gossip& gossip) { return gossip.enabled ? gossip.members_max : kMembersAlone; }
 
-InlineVector<Cidr, 32> allowed_ranges(const config::Gossip& gossip) {
-  InlineVector<Cidr, 32> out;
-  for (const Cidr& range : gossip.allow) {
-    if (!out.full()) out.push_back(range);
-  }
-  return out;
-}
-
 serf::NodeOptions node_options(const config::Config& config, const Endpoint& advertise) {
   serf::NodeOptions options;
   SHOAL_ASSERT(options.swim.name.assign(config.node.name));
@@ -49,7 +41,6 @@ serf::NodeOptions node_options(const config::Config& config, const Endpoint& adv
   options.swim.timing = timing_of(config.gossip);
   options.swim.inbound_streams_max = kInboundStreams;
   options.swim.outbound_streams_max = kOutboundStreams;
-  options.swim.allow = allowed_ranges(config.gossip);
   SHOAL_ASSERT(options.swim.label.assign(config.gossip.label));
   options.reap_after = config.gossip.reap_after;
   options.describes_updates = config.role == config::Role::kSidecar;

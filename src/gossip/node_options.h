@@ -17,8 +17,6 @@ inline constexpr std::size_t kOutboundStreams = 8;
 
 /// Returns the capacity of the member table. It is small if gossip is off, since this node is then the only member.
 [[nodiscard]] std::size_t members_max(const config::Gossip& gossip);
-/// Returns the setting gossip.allow as the fixed-capacity list that serf::Node needs.
-[[nodiscard]] InlineVector<Cidr, 32> allowed_ranges(const config::Gossip& gossip);
 /// Returns the options that follow from the settings. The caller adds the encryption keys, the entropy, and the state
 /// saved in serf's snapshot file.
 [[nodiscard]] serf::NodeOptions node_options(const config::Config& config, const Endpoint& advertise);

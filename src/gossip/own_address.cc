@@ -19,11 +19,18 @@ bool is_bridge(const Interface& one) {
   return one.name.starts_with("docker") || one.name.starts_with("br-") || one.name.starts_with("veth");
 }
 
+/// Returns true if the announced address has to suit gossip's socket. A task that is found through etcd needs an address
+/// for other machines even if its gossip stays on loopback for lack of a key.
+bool follows_gossip(const config::Config& config) {
+  const bool is_found_by_etcd = config.role == config::Role::kTask && !config.etcd.endpoints.empty();
+  return config.gossip.enabled && !(is_found_by_etcd && config.gossip.is_loopback_by_default);
+}
+
 }  // namespace
 
 Reach reach_of(const config::Config& config) {
   const bool is_task = config.role == config::Role::kTask;
-  const Reach gossip = config.gossip.enabled ? reach_of(config.gossip.bind.addr) : Reach{.v4 = true, .v6 = true};
+  const Reach gossip = follows_gossip(config) ? reach_of(config.gossip.bind.addr) : Reach{.v4 = true, .v6 = true};
   if (!is_task) return gossip;
   const Reach service = reach_of(config.task.listen.addr);
   const Reach common{.v4 = gossip.v4 && service.v4, .v6 = gossip.v6 && service.v6};
@@ -35,7 +42,7 @@ IpAddress fixed_address(const config::Config& config) {
   const IpAddress& service = config.task.listen.addr;
   const bool is_bound = config.role == config::Role::kTask && !service.is_unspecified();
   if (!config.gossip.enabled) return is_bound ? service : IpAddress{};
-  if (!config.gossip.bind.addr.is_unspecified()) return config.gossip.bind.addr;
+  if (follows_gossip(config) && !config.gossip.bind.addr.is_unspecified()) return config.gossip.bind.addr;
   return is_bound && !service.is_loopback() && reach_of(config).takes(service) ? service : IpAddress{};
 }
 

@@ -48,10 +48,10 @@ enum class SeedFault : std::uint8_t {
 [[nodiscard]] inline std::string_view hint_at_seed(SeedFault fault, bool has_token = false) {
   if (fault == SeedFault::kNobodyThere)
     return "check that a member runs on that address and port, and that the firewall allows TCP; a member with "
-           "--local can be joined only on loopback";
+           "--local, or with neither a gossip key nor a gossip address in its settings, listens only on loopback";
   if (fault == SeedFault::kLabel) {
-    return "check that gossip.label is the same on both sides, that this is a member's gossip port, and that its "
-           "gossip.public_needs_key does not shut this host out";
+    return "check that gossip.label is the same on both sides, that this is a member's gossip port, and that the "
+           "member's log does not say that it has refused this host";
   }
   if (fault == SeedFault::kKey) {
     return has_token

@@ -1,6 +1,5 @@
 #include "gossip/trouble_log.h"
 
-#include "config/private_ranges.h"
 #include "gossip/seed_hint.h"
 
 namespace shoal::gossip {
@@ -92,25 +91,14 @@ void TroubleLog::on_blocked(Instant now, const serf::BlockedEvent& blocked, cons
        {"own_addr", to_text(own)}});
 }
 
-bool TroubleLog::shuts_out(Instant now, const IpAddress& source) {
-  const config::Gossip& gossip = config_.gossip;
-  if (!gossip.refuses_public() || !config::is_public(source) || config::is_in(gossip.allow, source)) {
-    return false;
-  }
-  on_not_allowed(now, source);
-  return true;
-}
-
 void TroubleLog::on_not_allowed(Instant now, const IpAddress& address) {
   const std::string text(to_text(address).view());
-  const bool needs_key = config_.gossip.refuses_public() && config::is_public(address);
-  if (needs_key || config_.gossip.is_allow_implied) {
-    const char* const reason = config_.node.local
-                                   ? "it is not on this machine (node.local)"
-                                   : "its address is public, and gossip has no key (gossip.public_needs_key)";
-    const char* const fix = config_.node.local
-                                ? "if it belongs here, give every member the same gossip key, and none of them --local"
-                                : "if it belongs here, give every member the same gossip key";
+  const bool is_local = admission_.is_for_this_host();
+  if (is_local || admission_.ignores(address)) {
+    const char* const reason = is_local ? "it is not on this machine" : "its address is public, and gossip has no key";
+    const std::string fix =
+        "if it belongs here, give every member the same gossip key" +
+        (is_local ? ", and none of them --local" : ", or admit it with " + admission_.line_that_admits(address));
     troubles_.note(now, "stranger", {text, std::string("this node refuses it: ") + reason, "", fix},
                    {.allowed = address});
     if (!refused_networks_.is_news(now, address)) return;
@@ -185,7 +173,8 @@ void TroubleLog::on_member_alive(const serf::MemberEvent& event, const Endpoint&
 
 void TroubleLog::on_settings_changed() {
   troubles_.forget_seeds();  // Seeds that are still configured will be retried, and reported again if they fail.
-  troubles_.on_allowed(config_.gossip.allow);
+  troubles_.on_allowed(admission_.ranges());
+  refused_networks_ = {};  // One address of a network may have been admitted, and the next one needs a line too.
 }
 
 }  // namespace shoal::gossip

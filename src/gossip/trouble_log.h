@@ -11,6 +11,7 @@
 #include "admin/findings.h"
 #include "base/log.h"
 #include "config/config.h"
+#include "gossip/admission.h"
 #include "gossip/gossip_troubles.h"
 #include "gossip/refused_networks.h"
 #include "gossip/seed_trouble.h"
@@ -20,16 +21,16 @@ namespace shoal::gossip {
 
 class TroubleLog {
  public:
-  TroubleLog(const config::Config& config, Log& log) : config_(config), log_(log) {}
+  TroubleLog(const config::Config& config, const Admission& admission, Log& log)
+      : config_(config), admission_(admission), log_(log) {}
 
   // These four methods report events from the serf node. `own` is the address that this node advertises.
   void on_conflict(Instant now, const serf::ConflictEvent& conflict);
   void on_rename(const serf::RenameEvent& rename, const Endpoint& own);
   void on_blocked(Instant now, const serf::BlockedEvent& blocked, const Endpoint& own);
   void on_foreign(Instant now, const serf::ForeignEvent& foreign);
-  /// Returns true, and reports the refusal, if messages from `source` must be dropped because its address is public and
-  /// gossip has no key (gossip.public_needs_key). Addresses in gossip.allow are exempt.
-  [[nodiscard]] bool shuts_out(Instant now, const IpAddress& source);
+  /// Reports that gossip from this address, or about a member with it, was refused because it is not admitted.
+  void on_not_allowed(Instant now, const IpAddress& address);
 
   /// Reports that a seed's host name could not be resolved. `seed` is an entry of the setting gossip.join.
   void on_seed_unresolved(Instant now, const std::string& seed, std::string_view reason);
@@ -47,9 +48,8 @@ class TroubleLog {
   void add_findings(Instant now, std::vector<admin::Finding>& out) const { troubles_.tell(now, out); }
 
  private:
-  void on_not_allowed(Instant now, const IpAddress& address);
-
   const config::Config& config_;
+  const Admission& admission_;
   Log& log_;
   GossipTroubles troubles_;
   SeedTrouble seed_trouble_;

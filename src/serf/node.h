@@ -142,7 +142,7 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   /// Allows the one change whose key_permit() is `permit`, until the given time.
   void permit_key_change(Bytes permit, Instant until) { key_permit_until_ = key_permit_.assign(permit) ? until : now_; }
   /// Who may become a member from now on; empty: all.
-  void set_allow(const InlineVector<Cidr, 32>& ranges) { swim_.set_allow(ranges); }
+  void set_allow(const swim::AllowedRanges& ranges) { swim_.set_allow(ranges); }
   /// The operator's keyring, read anew. False when it holds no key or a bad one: nothing has changed.
   bool set_keys(std::span<const Key> keys, bool may_begin_to_encrypt = false);
   /// Adds a key that only decrypts, unless gossip is not encrypted. No other member is told.

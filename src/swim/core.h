@@ -32,6 +32,10 @@
 
 namespace shoal::swim {
 
+/// This has room for the private ranges, 64 seeds and the addresses of a host.
+inline constexpr std::size_t kAllowedRangesMax = 96;
+using AllowedRanges = InlineVector<Cidr, kAllowedRangesMax>;
+
 struct Options {
   NodeName name;
   NodeId id = kNoId;
@@ -47,7 +51,7 @@ struct Options {
   std::size_t broadcasts_max = 0;        // Messages that wait to be gossiped. 0: one about each member, and a few.
   std::size_t inbound_streams_max = 16;  // More push/pulls at once are closed unanswered.
   std::size_t outbound_streams_max = 8;
-  InlineVector<Cidr, 32> allow;  // Who may be a member; empty = all.
+  AllowedRanges allow;  // Who may be a member; empty = all.
   /// Not a member: it copies the others' table by push/pulls that tell nothing, and takes only user datagrams.
   bool is_observer = false;
 };
@@ -231,7 +235,8 @@ class Core final : private wire::MessageSink {
   [[nodiscard]] bool is_known_to_others() const;
   [[nodiscard]] const Options& options() const { return options_; }
   /// From now on; who is a member already stays one.
-  void set_allow(const InlineVector<Cidr, 32>& ranges) { options_.allow = ranges; }
+  void set_allow(const AllowedRanges& ranges) { options_.allow = ranges; }
+  [[nodiscard]] bool allowed(const IpAddress& address) const;
 
  private:
   enum class Timer : std::uint8_t { kProbe, kProbeTimeout, kProbeEnd, kGossip, kPushPull, kLeave, kCount };
@@ -353,7 +358,6 @@ class Core final : private wire::MessageSink {
   [[nodiscard]] bool is_predecessor(NodeId id) const;
   void expire_suspicions();
   void unsuspect(Slot slot);
-  [[nodiscard]] bool allowed(const IpAddress& address) const;
 
   // probe.cc
   void probe_tick();

@@ -137,11 +137,7 @@ admin::ShareAnswer ShareService::own_report(std::string_view backend) const {
 
 // ---- messages from other members
 
-bool ShareService::is_allowed(const serf::QueryEvent& query) const {
-  const auto has_asker = [&query](const Cidr& range) { return range.contains(query.ref.reply_to.addr); };
-  const auto& allow = config_.gossip.allow;
-  return allow.empty() || std::any_of(allow.begin(), allow.end(), has_asker);
-}
+bool ShareService::is_allowed(const serf::QueryEvent& query) const { return gossip_.admits(query.ref.reply_to.addr); }
 
 bool ShareService::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   const bool is_own = query.name == announce::kRulesQuery || query.name == announce::kSharesQuery;

@@ -106,7 +106,7 @@ class ShareService {
   /// task's announcement of its server, although a sidecar first stores any share rules attached to it.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
-  /// Returns true if the setting gossip.allow permits the sender's address.
+  /// Returns true if gossip admits the sender's address.
   [[nodiscard]] bool is_allowed(const serf::QueryEvent& query) const;
 
  private:

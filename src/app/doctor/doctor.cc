@@ -18,7 +18,7 @@
 #include "config/config.h"
 #include "doctor/host_findings.h"
 #include "doctor/shared_secrets.h"
-#include "gossip/exposure.h"
+#include "gossip/admission.h"
 #include "reactor/dns/resolver.h"
 #include "reactor/fs/file.h"
 #include "reactor/net/connect_probe.h"
@@ -138,9 +138,10 @@ class SeedProbe {
 
 /// Reports settings that would let outsiders join the cluster. The message mentions this command's environment, because
 /// the real service may get a gossip key from an environment that this command cannot see.
-void look_at_exposure(const config::Gossip& gossip, Findings& out) {
-  const std::vector<IpAddress> addresses = host_addresses();
-  std::optional<Finding> found = gossip::judge_exposure(gossip, {addresses, gossip.advertise.addr});
+void look_at_exposure(const config::Config& config, Findings& out) {
+  gossip::Admission admission(config);
+  admission.on_host(host_addresses(), config.gossip.advertise.addr);
+  std::optional<Finding> found = admission.exposure();
   if (!found || found->severity != admin::kError) return;
   found->seen.insert(0, "with these settings and this command's environment, ");
   out.push_back(std::move(*found));
@@ -165,7 +166,7 @@ void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
                  "start it, or name its control socket with --control-socket"});
   if (loaded.config.role) {
     look_at_gossip_port(loaded.config.gossip, out);
-    look_at_exposure(loaded.config.gossip, out);
+    look_at_exposure(loaded.config, out);
   }
   if (loaded.config.gossip.enabled) SeedProbe(loaded.config.gossip, out).run();
   // Skip the HAProxy checks for `shoal proxy`, whose HAProxy runs only while the proxy does.

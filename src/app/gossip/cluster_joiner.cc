@@ -30,12 +30,13 @@ std::uint64_t lookup_token(std::size_t index, const config::Seed& seed) {
 }  // namespace
 
 ClusterJoiner::ClusterJoiner(reactor::Loop& loop, const config::Config& config, Log& log, NodeRunner& runner,
-                             GossipAddress& address, gossip::TroubleLog& troubles)
+                             GossipAddress& address, AdmissionDriver& admission, gossip::TroubleLog& troubles)
     : loop_(loop),
       config_(config),
       log_(log),
       runner_(runner),
       address_(address),
+      admission_(admission),
       troubles_(troubles),
       gate_(gate_of(config)),
       resolver_(loop, [this](const reactor::Resolved& answer) { on_resolved(answer); }),
@@ -54,10 +55,7 @@ void ClusterJoiner::resolve_peers() {
 
 void ClusterJoiner::start(std::vector<serf::SnapshotNode> remembered) {
   remembered_ = std::move(remembered);
-  std::erase_if(remembered_, [this](const serf::SnapshotNode& known) {
-    const bool is_out_of_reach = config_.node.local && !known.endpoint.addr.is_loopback();
-    return is_out_of_reach || same_place(known.endpoint, address_.advertised());
-  });
+  std::erase_if(remembered_, [this](const serf::SnapshotNode& known) { return !may_rejoin(known.endpoint); });
   Rng(reactor::entropy_u64()).shuffle(std::span(remembered_));
   rejoin_next();
   start_seeds();
@@ -135,6 +133,7 @@ void ClusterJoiner::on_resolved(const reactor::Resolved& answer) {
 }
 
 void ClusterJoiner::join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred) {
+  admission_.on_seed(config_.gossip.join[seed].text, addresses);
   if (!gate_.is_open()) {
     std::vector<Endpoint> others(addresses.begin(), addresses.end());
     std::erase_if(others, [this](const Endpoint& address) { return !serf::is_worth_joining(address, runner_.node()); });
@@ -155,6 +154,11 @@ void ClusterJoiner::join_address(const Endpoint& to) {
   runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.join(now, to, out); });
 }
 
+bool ClusterJoiner::may_rejoin(const Endpoint& at) const {
+  const bool is_out_of_reach = admission_.admission().is_for_this_host() && !at.addr.is_loopback();
+  return !is_out_of_reach && !same_place(at, address_.advertised());
+}
+
 /// Tries to join the next member saved in the snapshot file. The members are tried in turn until a join succeeds.
 void ClusterJoiner::rejoin_next() {
   rejoining_ = {};
@@ -171,7 +175,7 @@ void ClusterJoiner::rejoin_next() {
 }
 
 void ClusterJoiner::seek(std::string_view name, const Endpoint& at) {
-  if ((config_.node.local && !at.addr.is_loopback()) || same_place(at, address_.advertised())) return;
+  if (!may_rejoin(at)) return;
   sought_.push_back(at);
   runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.rejoin(now, name, {at}, out); });
 }

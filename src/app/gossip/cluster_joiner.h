@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "app/gossip/admission_driver.h"
 #include "app/gossip/gossip_address.h"
 #include "app/gossip/node_runner.h"
 #include "base/log.h"
@@ -29,7 +30,7 @@ namespace shoal::app {
 class ClusterJoiner {
  public:
   ClusterJoiner(reactor::Loop& loop, const config::Config& config, Log& log, NodeRunner& runner, GossipAddress& address,
-                gossip::TroubleLog& troubles);
+                AdmissionDriver& admission, gossip::TroubleLog& troubles);
 
   /// Resolves the host names of the seeds, or of etcd if gossip is off. GossipAddress chooses the address that this
   /// node advertises from the network routes to those hosts.
@@ -76,6 +77,7 @@ class ClusterJoiner {
   void resolve_seed(std::size_t index);
   void on_resolved(const reactor::Resolved& answer);
   void join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred = SIZE_MAX);
+  [[nodiscard]] bool may_rejoin(const Endpoint& at) const;
   void rejoin_next();
   void arm() { timer_.at(earlier(seeds_->next_deadline(), gate_.next_deadline())); }
 
@@ -84,6 +86,7 @@ class ClusterJoiner {
   Log& log_;
   NodeRunner& runner_;
   GossipAddress& address_;
+  AdmissionDriver& admission_;
   gossip::TroubleLog& troubles_;
   gossip::JoinGate gate_;
   gossip::StrangerPacer strangers_;

@@ -125,12 +125,12 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
   Tracker::Source source = by_interface ? Tracker::Source::kInterface : Tracker::Source::kSettings;
   if (addr.empty()) {
     // If the peers (gossip.join or etcd) listen only on loopback, this node normally advertises loopback too. A task
-    // that uses only etcd is the exception. Its local etcd may be part of a cluster that other machines read, so the
-    // task needs an external address.
+    // that uses etcd is the exception. Other machines may read its key, even from a local etcd, so the task needs an
+    // external address.
     //
     // A sidecar that uses only etcd needs no such exception, because it never publishes its address.
     // Staying on loopback also makes the sidecar accept servers with loopback addresses, as a one-machine setup needs.
-    const bool may_stay_local = config_.gossip.enabled || config_.role == config::Role::kSidecar;
+    const bool may_stay_local = config_.etcd.endpoints.empty() || config_.role == config::Role::kSidecar;
     const bool seeds_hide = may_stay_local && !peers.empty() && peers.front().addr.is_loopback() &&
                             gossip::listen_on_loopback_alone(peers, listeners_here());
     addr = route_address(peers, seeds_hide);

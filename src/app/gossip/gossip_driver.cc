@@ -21,14 +21,12 @@ GossipDriver::GossipDriver(reactor::Loop& loop, const config::Config& config, Lo
       operator_tags_(config.node.tags),
       news_(gossip::members_max(config.gossip)),
       address_(loop, config, log, [this] { check_address(); }),
-      troubles_(config, log),
       snapshot_(loop, log),
       keys_(loop, config.gossip, log, config.role != config::Role::kSidecar && !config.trust.token.empty()),
       runner_(
-          loop, config,
-          [this](const IpAddress& source) { return is_observer_ || !troubles_.shuts_out(loop_.now(), source); },
+          loop, config, [this](const IpAddress& source) { return listens_to(source); },
           [this](const serf::Outbox& outbox) { collect_news(outbox); }),
-      joiner_(loop, config, log, runner_, address_, troubles_),
+      joiner_(loop, config, log, runner_, address_, admission_, troubles_),
       user_events_(loop, log, news_.user_events,
                    [this](serf::LamportTime ltime, std::string_view event, Bytes payload, bool coalesce) {
                      if (listener_ != nullptr) listener_->on_user_event(ltime, event, payload, coalesce);
@@ -73,7 +71,14 @@ void GossipDriver::look_for_address(std::function<void()> ready) {
 void GossipDriver::check_address() {
   if (node().leaving() || !address_.check(node(), joiner_.has_contact())) return;
   if (!is_on()) return move_lone_node();
+  admission_.update(advertise().addr);
   runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.move(now, advertise(), out); });
+}
+
+bool GossipDriver::listens_to(const IpAddress& source) {
+  if (admits(source) || !admission_.admission().ignores(source)) return true;
+  troubles_.on_not_allowed(loop_.now(), source);
+  return false;
 }
 
 Bytes GossipDriver::marked_meta(const Tags& tags, MutableBytes memory) const {
@@ -111,7 +116,7 @@ void GossipDriver::start(const Tags& tags) {
       key_change_ = std::make_unique<KeyChange>(loop_, runner_, keys_, *key_keeper_, *trust_);
     }
   }
-  if (!is_observer_) exposure_.start();
+  if (!is_observer_) admission_.start(advertise().addr);
   joiner_.start(snapshot_.take_known());
   address_.start();
 }
@@ -135,8 +140,8 @@ void GossipDriver::move_lone_node() {
 }
 
 void GossipDriver::settings_changed() {
+  admission_.update(advertise().addr);
   troubles_.on_settings_changed();
-  if (started() && is_on()) runner_.node().set_allow(gossip::allowed_ranges(config_.gossip));
   joiner_.on_settings_changed();
   if (trust_ != nullptr) trust_->on_settings_changed();
 }
@@ -427,7 +432,6 @@ void GossipDriver::update_contact() {
   // A member that only poses as a proxy must not keep a task from going back to its seeds.
   if (trust_ != nullptr && config_.role != config::Role::kSidecar) contact.has_peer = trust_->guard().has_live_proxy();
   if (contact.has_peer) address_.on_contact();
-  exposure_.on_members_changed(node());
   joiner_.on_contact(contact);
 }
 

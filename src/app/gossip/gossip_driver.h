@@ -22,8 +22,8 @@
 #include <vector>
 
 #include "announce/announcer_effects.h"
+#include "app/gossip/admission_driver.h"
 #include "app/gossip/cluster_joiner.h"
-#include "app/gossip/exposure_watch.h"
 #include "app/gossip/gossip_address.h"
 #include "app/gossip/key_change.h"
 #include "app/gossip/key_manager.h"
@@ -177,8 +177,10 @@ class GossipDriver final {
 
   /// What is wrong with gossip now.
   void find_trouble(std::vector<admin::Finding>& out) const;
-  /// Returns who can join without a key; see gossip/exposure.h.
-  [[nodiscard]] std::optional<admin::Finding> exposure() const { return exposure_.verdict(); }
+  /// Returns who can join without a key; see gossip/admission.h.
+  [[nodiscard]] std::optional<admin::Finding> exposure() const { return admission_.admission().exposure(); }
+  /// Returns true if a member may have this address. REQUIRES: started().
+  [[nodiscard]] bool admits(const IpAddress& address) const { return node().swim().allowed(address); }
 
   using Traffic = NodeRunner::Traffic;
   [[nodiscard]] Traffic traffic() const { return runner_.traffic(); }
@@ -214,6 +216,7 @@ class GossipDriver final {
  private:
   void look_for_address(std::function<void()> ready);
   void check_address();
+  [[nodiscard]] bool listens_to(const IpAddress& source);
   [[nodiscard]] Bytes marked_meta(const Tags& tags, MutableBytes memory) const;
   /// Starts the node of a process whose gossip is off. Others still ask it for names, tags and members.
   void start_lone_node(Bytes meta);
@@ -244,14 +247,14 @@ class GossipDriver final {
 
   std::unique_ptr<EcsTags> ecs_tags_;  // None unless node.ecs_tags is set.
   GossipAddress address_;
-  ExposureWatch exposure_{loop_, config_, log_, address_.advertised()};
-  gossip::TroubleLog troubles_;
   gossip::Questions questions_;
   gossip::ReceivedQueries received_queries_;
   // These two may wait for the disk when they are destroyed. They precede the runner, so its ports are closed by then.
   SnapshotFile snapshot_;
   KeyManager keys_;
   NodeRunner runner_;
+  AdmissionDriver admission_{config_, log_, runner_};
+  gossip::TroubleLog troubles_{config_, admission_.admission(), log_};
   ClusterJoiner joiner_;
   UserEventRelay user_events_;
   std::unique_ptr<TrustDriver> trust_;

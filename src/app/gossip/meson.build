@@ -1,8 +1,8 @@
 # Builds the code that connects the serf gossip node to sockets and files.
 app_gossip_sources = files(
+  'admission_driver.cc',
   'cluster_joiner.cc',
   'ecs_tags.cc',
-  'exposure_watch.cc',
   'gossip_address.cc',
   'gossip_driver.cc',
   'gossip_keys.cc',

@@ -144,11 +144,7 @@ bool TrustDriver::respond(const serf::QueryRef& query, Bytes payload) {
 
 std::int64_t TrustDriver::unix_seconds() const { return reactor::wall_clock_ms() / 1000; }
 
-bool TrustDriver::is_allowed(const IpAddress& address) const {
-  const std::vector<Cidr>& ranges = config_.gossip.allow;
-  return ranges.empty() ||
-         std::any_of(ranges.begin(), ranges.end(), [&address](const Cidr& range) { return range.contains(address); });
-}
+bool TrustDriver::is_allowed(const IpAddress& address) const { return runner_.node().swim().allowed(address); }
 
 std::optional<trust::TokenId> TrustDriver::token_of_server(std::string_view node) const {
   return server_tokens_ == nullptr ? std::nullopt : server_tokens_(node);

@@ -191,7 +191,6 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     const auto options = talk_options(config_, gossip_.advertise());
     sidecar::Options core_options = sidecar_options(config_, gossip_.advertise());
     core_options.has_keys = etcd_ != nullptr;
-    core_options.policy.allow_loopback_keys = etcd_ != nullptr && is_local(config_.etcd);
     sidecar_ = std::make_unique<sidecar::Sidecar>(core_options, options, rng_.fork(), loop_.now());
     core_ = &sidecar_->core();
     out_ = std::make_unique<sidecar::SidecarOutbox>(core_->proxies(), haproxy::SessionOptions{}, options,
@@ -216,7 +215,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     config_writer_.follow(*core_);
     if (routing_ != nullptr) start_routing();
     view_.handle_requests(control_.api(), loop_);
-    fate_.start(config_.haproxy, gossip_.advertise().addr);
+    fate_.start(config_, gossip_.advertise().addr);
     gossip_.set_mark(announce::encoded_mark(fate_.mark()));
     gossip_.start(own_tags_.all());
     tell_core([&](auto& core, Instant now, auto&) { core.restore_tenures(now, last.tenures); });
@@ -483,7 +482,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   void on_query(std::uint64_t ref, const serf::QueryEvent& query) override {
     if (control_.on_query(ref, query)) return;
     if (failures_ != nullptr && failures_->on_query(ref, query)) return;
-    if (routing_ != nullptr && is_allowed(query.ref.reply_to.addr) && routing_->on_query(ref, query)) return;
+    if (routing_ != nullptr && gossip_.admits(query.ref.reply_to.addr) && routing_->on_query(ref, query)) return;
     if (RoutePeers::answer_without_routes(gossip_, ref, query)) return;
     if (query.name == announce::kLifelineQuery) return keep_lifeline(query);
     sidecar::Query asked;
@@ -491,7 +490,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     asked.name = query.name.view();
     asked.source_node = query.source.view();
     asked.source = query.ref.reply_to;
-    asked.is_allowed = is_allowed(asked.source.addr);
+    asked.is_allowed = gossip_.admits(asked.source.addr);
     asked.payload = query.payload.view();
     drive([&](Instant now) { sidecar_->on_query(now, asked, *out_); });
   }
@@ -518,14 +517,6 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   void on_tags_changed() override {
     own_tags_.publish();
     shares_.on_settings_changed();
-  }
-
-  [[nodiscard]] bool is_allowed(const IpAddress& addr) const {
-    if (config_.gossip.allow.empty()) return true;
-    for (const Cidr& range : config_.gossip.allow) {
-      if (range.contains(addr)) return true;
-    }
-    return false;
   }
 
   void settle() {

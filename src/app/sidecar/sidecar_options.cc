@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "app/sidecar/etcd_source.h"
 #include "config/server_options.h"
 #include "route/answers.h"
 
@@ -52,6 +53,9 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   options.policy.requires_tokens = config.trust.is_enforced();
   options.policy.removal_floor = config.haproxy.removal_floor;
   options.policy.allow_loopback = advertise.addr.is_loopback();
+  // That gossip stays on loopback for lack of a key says nothing about the hosts of etcd's keys.
+  options.policy.allow_loopback_keys = (!config.etcd.endpoints.empty() && is_local(config.etcd)) ||
+                                       (options.policy.allow_loopback && !config.gossip.is_loopback_by_default);
   // Verify::kCheck normally keeps a new server out of rotation until HAProxy's health check passes. That works only in
   // runtime mode. In the other modes, HAProxy loads servers from its configuration file and treats them as up at once,
   // so the sidecar must test a connection itself before it adds a server.

@@ -75,7 +75,7 @@ Objection objection(const TaskRecord& record, const Policy& policy) {
   if (!record.membership.is_known() || record.membership.address().empty()) return Objection::kNotAMember;
   if (!is_admitted(record, policy)) return Objection::kMemberNotAllowed;
   const Objection to_address =
-      objection(record.membership.address(), policy.allow_loopback || (record.by_key && policy.allow_loopback_keys));
+      objection(record.membership.address(), record.by_key ? policy.allow_loopback_keys : policy.allow_loopback);
   return to_address == Objection::kNone && record.is_unrouted ? Objection::kRoutesRefused : to_address;
 }
 

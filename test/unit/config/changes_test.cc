@@ -90,7 +90,7 @@ TEST_CASE("a task takes changed routes only while its backend stays the same") {
 }
 
 TEST_CASE("every setting of the list reaches its field") {
-  Loaded in_force = read("node.tags.zone = 'a'\ntrust.require_token = true\n");
+  Loaded in_force = read("node.tags.zone = 'a'\ntrust.require_token = true\ngossip.join = '10.0.0.2'\n");
   const Changes changes = take_changes(
       read("node.tags.zone = 'a'\nworker.dir = '/srv'\nworker.env.A = '1'\n"
            "worker.command = ['./new']\nworker.env_reload = 'replace'\nworker.ready_timeout = '3m'\n"
@@ -162,8 +162,8 @@ TEST_CASE("an access rule that a reload removes is reported, one that it adds or
   const std::string allow = "gossip.allow = ['10.0.0.0/8', 'fd00::/8']";
   const std::string members = "haproxy.backend.web.members = ['tag team=web']";
   const std::vector<Case> cases = {
-      {allow, "", "gossip.allow: all addresses"},
-      {allow, "gossip.allow = []", "gossip.allow: all addresses"},
+      {allow, "", "gossip.allow: " + std::string(find_setting("gossip.allow")->otherwise)},
+      {allow, "gossip.allow = []", "gossip.allow: " + std::string(find_setting("gossip.allow")->otherwise)},
       {allow, "gossip.allow = '0.0.0.0/0'", "gossip.allow: [\"0.0.0.0/0\"]"},
       {allow, "gossip.allow = ['fd00::/8', '10.0.0.0/8', '::1']", ""},
       {"", allow, ""},

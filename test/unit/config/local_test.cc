@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "command_line.h"
+#include "config/changes.h"
 #include "config/private_ranges.h"
 #include "config/report.h"
 #include "config/text.h"
@@ -40,17 +41,6 @@ Config good(std::string_view line, const std::vector<std::string>& variables = {
 IpAddress address(std::string_view text) { return IpAddress::parse(text).value_or(IpAddress()); }
 std::string text_of(const Endpoint& place) { return std::string(to_text(place).view()); }
 
-TEST_CASE("a local task does not join the default backend because of a misspelt variable") {
-  for (const char* slip : {"SHOAL_ROUTES=a.test", "SHOAL_TASK_ROUTES=a.test", "shoal_route=a.test", "SHOAL_BAKEND=a"}) {
-    CAPTURE(slip);
-    CHECK(run("task --local -- w", {slip}).errors.size() == 1);
-    for (const char* line : {"task --local --route b.test -- w", "task --local --backend b -- w", "task -- w"})
-      CHECK(run(line, {slip}).errors.empty());
-  }
-  for (const char* other : {"SHOAL_ROUTES=", "SHOAL_WEIGTH=5", "SHOAL_SOMETHING_ELSE=1"})
-    CHECK(run("task --local -- w", {other}).errors.empty());
-}
-
 TEST_CASE("a local task stays on loopback and joins the local proxy, whichever source says so") {
   for (const Config& config : {good("task --local -- w"), good("--local task -- w"),
                                good("task -- w", {"SHOAL_LOCAL=true"}), good("task -- w", {}, "node.local = true")}) {
@@ -59,7 +49,6 @@ TEST_CASE("a local task stays on loopback and joins the local proxy, whichever s
     REQUIRE(config.gossip.join.size() == 1);
     CHECK(text_of(config.gossip.join[0].address) == "127.0.0.1:7946");
     CHECK(text_of(config.task.services[0].listen) == "127.0.0.1:0");
-    CHECK_FALSE(is_in(config.gossip.allow, address("10.0.0.1")));
   }
   CHECK(good("task --local --join localhost:8000 -- w").gossip.join[0].port == 8000);
   CHECK(text_of(good("task --local --attach 9000").task.listen) == "127.0.0.1:9000");
@@ -113,19 +102,27 @@ TEST_CASE("a command that only asks takes --local, and can name another cluster 
   CHECK(good("servers --join 10.0.0.1", {"SHOAL_LOCAL=true"}).gossip.join.size() == 1);
 }
 
-TEST_CASE("gossip.public_needs_key admits private and own addresses, until there is a key or a list") {
-  const std::string on = "SHOAL_GOSSIP_PUBLIC_NEEDS_KEY=true";
-  const std::vector<IpAddress> own = {address("203.0.113.1")};
-  Gossip gossip = good("proxy", {on}).gossip;
-  allow_own_addresses(gossip, own);
-  CHECK(is_in(gossip.allow, address("192.168.1.1")));
-  CHECK(is_in(gossip.allow, own[0]));
-  CHECK_FALSE(is_in(gossip.allow, address("203.0.113.2")));
-  CHECK(good("proxy").gossip.allow.empty());
-  CHECK(good("proxy", {on, "SHOAL_GOSSIP_KEY=ISIjJCUmJygpKissLS4vMA=="}).gossip.allow.empty());
-  gossip = good("proxy --allow 198.51.100.0/24", {on}).gossip;
-  allow_own_addresses(gossip, own);
-  CHECK(gossip.allow.size() == 1);
+TEST_CASE("gossip without a key stays on loopback until a setting names a network") {
+  const std::string key = "SHOAL_GOSSIP_KEY=ISIjJCUmJygpKissLS4vMA==";
+  for (const std::string role : {"proxy", "sidecar", "task --attach 9000 --etcd-endpoints etcd1"}) {
+    CAPTURE(role);
+    for (const char* nothing : {"", " --advertise auto", " --gossip-public-needs-key=false"})
+      CHECK(good(role + nothing).gossip.bind.addr == address("127.0.0.1"));
+    CHECK(good(role.substr(0, role.find(' ')), {}, values_text(run(role))).gossip.is_loopback_by_default);
+    for (const char* named : {" --join proxy.internal", " --bind 0.0.0.0", " --advertise eth0", " --allow 10.0.0.0/8"})
+      CHECK(good(role + named).gossip.bind.addr == address("0.0.0.0"));
+    CHECK(good(role, {key}).gossip.bind.addr == address("0.0.0.0"));
+    CHECK(good(role, {"SHOAL_GOSSIP_KEYRING_FILE=keyring.json"}).gossip.bind.addr == address("0.0.0.0"));
+  }
+  CHECK(text_of(good("task --attach 9000 --etcd-endpoints etcd1").task.listen) == "0.0.0.0:9000");
+}
+
+TEST_CASE("a reload that names the first network needs a restart") {
+  Loaded running = run("proxy");
+  CHECK(take_changes(run("proxy --log-level debug"), running).for_restart.empty());
+  CHECK(take_changes(run("proxy --allow 10.0.0.0/8"), running).for_restart == std::vector<std::string>{"gossip.bind"});
+  running = run("proxy --join a");
+  CHECK(take_changes(run("proxy --join b"), running).for_restart.empty());
 }
 
 TEST_CASE("the edges of the private ranges") {

@@ -1,7 +1,7 @@
 # Builds one doctest binary for src/gossip/. Each NAME_test.cc tests the source file of the same name.
 unit_gossip_sources = files(
   'contact_test.cc',
-  'exposure_test.cc',
+  'admission_test.cc',
   'gossip_troubles_test.cc',
   'join_gate_test.cc',
   'member_status_test.cc',

@@ -27,7 +27,8 @@ struct Reports {
   Instant now{};
   config::Config settings;
   test::TappedLog captured;
-  TroubleLog troubles{settings, captured.log};
+  Admission admission{settings};
+  TroubleLog troubles{settings, admission, captured.log};
 };
 
 serf::JoinEvent refused_join() {
@@ -94,15 +95,13 @@ TEST_CASE_FIXTURE(Reports, "a refused address is a finding until gossip.allow ha
   CHECK(findings().empty());
 }
 
-TEST_CASE_FIXTURE(Reports, "gossip.public_needs_key shuts out public addresses that are not allowed") {
-  const IpAddress stranger = IpAddress::v4(203, 0, 113, 7);
-  CHECK_FALSE(troubles.shuts_out(now, stranger));
-  settings.gossip.public_needs_key = true;
-  CHECK_FALSE(troubles.shuts_out(now, peer(2).addr));
-  CHECK(troubles.shuts_out(now, stranger));
+TEST_CASE_FIXTURE(Reports, "a public address is refused with the line that would admit it") {
+  settings.gossip.allow = {Cidr{peer(2).addr, 32}};
+  troubles.on_not_allowed(now, IpAddress::v4(203, 0, 113, 7));
   CHECK(captured.take().starts_with("warn: a stranger was refused"));
-  settings.gossip.allow = {Cidr{stranger, 32}};
-  CHECK_FALSE(troubles.shuts_out(now, stranger));
+  std::vector<admin::Finding> all;
+  troubles.add_findings(now, all);
+  CHECK(all.at(0).fix.ends_with("gossip.allow = \"10.0.0.2/32,203.0.113.7/32\""));
 }
 
 TEST_CASE_FIXTURE(Reports, "an unreachable seed is one warning, and a finding while this node is alone") {

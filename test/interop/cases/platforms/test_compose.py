@@ -22,9 +22,7 @@ def test_compose_the_proxy_routes_reloads_scales_and_stops_softly(scene):
             engine.check_confined(name)
             engine.wait_healthy(name)
             found = engine.run("podman", "exec", name, "shoal", "doctor", may_fail=True)
-            # doctor suggests SHOAL_GOSSIP_KEY, since the example has no key. It must mention no other SHOAL_ variable.
-            others = [line for line in found.stdout.splitlines() if "SHOAL_GOSSIP_KEY" not in line]
-            check("SHOAL_" not in "".join(others), f"doctor in {name}: {found.stdout}")
+            check("SHOAL_" not in found.stdout, f"doctor in {name}: {found.stdout}")
         engine.podman("exec", HAPROXY, "shoal", "doctor")
         engine.run("curl", "--fail", "http://localhost:8080/api")
         wait_until(lambda: " localhost:api/shoal-" in engine.logs(HAPROXY), 10, "the api's request in the access log")

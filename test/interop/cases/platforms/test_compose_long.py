@@ -4,7 +4,7 @@ import os
 import pathlib
 import re
 
-from rig import AS_ROOT, KEY_TEXT, PROGRAMS, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
+from rig import AS_ROOT, PROGRAMS, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
 from rig.clients import Load
 from rig.documents import expected_in, steps_of
 from rig.platforms.container import compiled_worker
@@ -238,8 +238,6 @@ def test_the_documents_container_commands_work_and_the_dockerfile_compiles(scene
     with Engine(scene, "debian", "python") as engine:
         # Only `engine.build` has network access for apt. The manual's commands then reuse the cached layers.
         engine.build("-f", "packaging/Dockerfile", "--target=haproxy", ".", timeout=2400)
-        # Some code blocks rely on an earlier `export`, but the test runs each block in a new shell.
-        engine.env["SHOAL_GOSSIP_KEY"] = KEY_TEXT
         for document in ("docs/reference/compose.md", "docs/reference/haproxy-containers.md"):
             for commands, expected in engine_blocks(document):
                 if "haproxy.Dockerfile" in commands:

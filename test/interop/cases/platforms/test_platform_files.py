@@ -56,7 +56,11 @@ def test_actionlint_accepts_the_workflows(scene):
 
 
 def compose_services(path):
-    done = run(f"{tools.folder_of('compose')}/bin/docker-compose", "-f", path, "config", "--format=json", env={})
+    words = (f"{tools.folder_of('compose')}/bin/docker-compose", "-f", path, "config", "--format=json")
+    without_key = run(*words, env={})
+    check(path.name == "etcd.yaml" or "SHOAL_GOSSIP_KEY" in without_key.stderr and without_key.returncode != 0,
+          f"{path.name} gossips without a key")
+    done = run(*words, env={"SHOAL_GOSSIP_KEY": KEY_TEXT})
     check(done.returncode == 0 and not done.stderr, f"{path.name}: {done.stderr}")
     return json.loads(done.stdout)
 

@@ -16,10 +16,15 @@ SAID_OTHERWISE = {"task.drain_timeout"}
 # Maps each setting whose default has changed compatibly to {old default: new default}. For example, a worker that
 # relied on `pass` to get its listening socket from shoal also gets that socket with `auto`.
 WIDENED = {"worker.socket": {"pass": "auto"}}
+# These defaults were unsafe, and CHANGELOG.md says how to get the former behaviour.
+CLOSED = {"gossip.public_needs_key": {"false": "true", False: True},
+          "gossip.allow": {"all addresses": "with a key, all addresses; without, private addresses, this host's and "
+                                            "the seeds'"}}
 
 
 def default_today(key, released_default):
-    return WIDENED[key].get(released_default, released_default) if key in WIDENED else released_default
+    changes = {**WIDENED, **CLOSED}.get(key, {})
+    return next((now for then, now in changes.items() if then == released_default), released_default)
 
 
 def differences(then, now):

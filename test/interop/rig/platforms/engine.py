@@ -11,8 +11,8 @@ import shutil
 import socket
 import subprocess
 
-from rig import (AS_ROOT, PYTHON, ROOT, Failure, Skip, TimedOut, accepts_tcp, check, own_tmpfs, runtime, servers_in,
-                 wait_until)
+from rig import (AS_ROOT, KEY_TEXT, PYTHON, ROOT, Failure, Skip, TimedOut, accepts_tcp, check, own_tmpfs, runtime,
+                 servers_in, wait_until)
 from rig.platforms import tools
 from rig.platforms.release_program import releases
 
@@ -86,7 +86,8 @@ class Engine:
         self.env = {"PATH": f"{self.folder}/bin:{tools.folder_of('compose')}/bin:/usr/sbin:/usr/bin",
                     "HOME": str(self.folder), "CONTAINERS_CONF": f"{self.folder}/containers.conf",
                     "CONTAINERS_STORAGE_CONF": f"{self.folder}/storage.conf", "DOCKER_HOST": "unix:///run/podman.sock",
-                    "DOCKER_BUILDKIT": "0", "BUILDAH_FORMAT": "docker", "DISABLE_HC_SYSTEMD": "true"}
+                    "DOCKER_BUILDKIT": "0", "BUILDAH_FORMAT": "docker", "DISABLE_HC_SYSTEMD": "true",
+                    "SHOAL_GOSSIP_KEY": KEY_TEXT}
         images = base_images(*bases)
         for image, (name, changes) in STAND_INS.items():
             if name in bases:
