@@ -43,7 +43,7 @@ FROM ${BASE} AS compiled
 COPY --from=build /image/ /
 LABEL org.opencontainers.image.title="shoal" \
       org.opencontainers.image.description="Keeps HAProxy's servers in sync by gossip: sidecar and task" \
-      org.opencontainers.image.version="1.0.0" \
+      org.opencontainers.image.version="2.0.0" \
       org.opencontainers.image.licenses="MIT AND BSD-3-Clause AND Zlib AND (Apache-2.0 OR GPL-2.0-or-later) AND LGPL-2.1-or-later AND (LGPL-3.0-or-later OR GPL-2.0-or-later) AND GPL-3.0-or-later WITH GCC-exception-3.1"
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 WORKDIR /var/lib/shoal

@@ -29,7 +29,7 @@ spec:
             capabilities: {drop: [ALL]}
       containers:
         - name: shoal
-          image: registry.example/shoal:1.0.0
+          image: registry.example/shoal:2.0.0
           args: [task, --attach, "8000"]
           env:
             - {name: SHOAL_GOSSIP_JOIN, value: haproxy-seeds}

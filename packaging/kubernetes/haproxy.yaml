@@ -26,7 +26,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: haproxy
-          image: registry.example/shoal-haproxy:1.0.0
+          image: registry.example/shoal-haproxy:2.0.0
           env:
             - {name: SHOAL_GOSSIP_JOIN, value: haproxy-seeds}
             - {name: SHOAL_GOSSIP_KEY, valueFrom: {secretKeyRef: {name: shoal, key: gossip-key}}}

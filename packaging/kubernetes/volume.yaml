@@ -21,7 +21,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: install
-          image: registry.example/shoal:1.0.0
+          image: registry.example/shoal:2.0.0
           args: [install, /shoal]
           securityContext:
             allowPrivilegeEscalation: false
