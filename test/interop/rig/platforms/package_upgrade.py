@@ -1,0 +1,124 @@
+"""Upgrades machines from the package of the last release, under load, and reboots them. Their clusters have no gossip
+key, so they depend on what the package writes. test/deb calls it."""
+import os
+import re
+import shutil
+import subprocess
+
+from rig import ROOT, check, wait_until
+from rig.platforms import guides
+
+LAST_RELEASE = "cb7de830"
+HOSTS = ("app.example.com", "unknown.example.com")
+
+
+def released_package(program, folder):
+    """Packages the released `program` with its own release's scripts and units, and returns the file's path."""
+    tree = os.path.join(folder, LAST_RELEASE)
+    os.makedirs(f"{tree}/program")
+    files = subprocess.run(["git", "-C", ROOT, "archive", LAST_RELEASE], stdout=subprocess.PIPE, check=True).stdout
+    subprocess.run(["tar", "-x", "-C", tree], input=files, check=True)
+    shutil.copy(program, f"{tree}/program/shoal")
+    shutil.copy(f"{tree}/LICENSE", f"{tree}/program/LICENSE.third-party")
+    return subprocess.run([f"{tree}/packaging/deb/build", f"{tree}/program/shoal", tree], stdout=subprocess.PIPE,
+                          text=True, check=True, env={**os.environ, "SOURCE_DATE_EPOCH": "1"}).stdout.strip()
+
+
+def install_release(machine, program, package):
+    # The release was built for the tests, and is not static.
+    for library in re.findall(r"=> (\S+)", subprocess.run(["ldd", program], stdout=subprocess.PIPE, text=True,
+                                                          check=True).stdout):
+        machine.give(library, f"[ -e {library} ] || cat >{library}")
+    machine.give(package, "cat >/run/released.deb")
+    machine.run("systemctl disable --now haproxy && dpkg -i /run/released.deb")
+    machine.write("/srv/hello/index.html", "hello\n")
+
+
+def add_task(machine, name, seed, lines=""):
+    machine.write(f"/etc/shoal/{name}.toml", f"""role = "task"
+gossip.join = ["{seed}"]
+worker.command = ["python3", "-m", "http.server", "{{port}}", "--directory", "/srv/hello"]
+{lines}
+""")
+    machine.run(f"systemctl enable --now shoal-task@{name}")
+
+
+def start_proxy(machine):
+    machine.run("sed -i 's/^#domains/domains/' /etc/shoal/proxy.toml && systemctl enable --now shoal-proxy")
+
+
+def wait_serving(proxy):
+    for host in HOSTS:
+        ask = f"curl -sf -m 5 -H 'Host: {host}' http://127.0.0.1/"
+        wait_until(lambda ask=ask: proxy.run(ask, fails=None).stdout == "hello\n", 60, f"{host} to be served")
+
+
+def upgrade_under_load(proxy, machines, start_load):
+    """Upgrades the machines in turn, reloads their running tasks, and returns what the package has said."""
+    wait_serving(proxy)
+    loads, said = [start_load(proxy, f"-H 'Host: {host}' http://127.0.0.1/") for host in HOSTS], ""
+    try:
+        for machine in machines:
+            said += machine.run("dpkg --force-confold -i ~root/shoal_*.deb").stderr
+            proxy.run("shoal wait --serving 2")
+        for machine in machines:
+            machine.run("for unit in $(systemctl list-units --plain --no-legend 'shoal-task@*' | cut -d ' ' -f 1); do "
+                        "systemctl reload $unit || exit; done")
+    finally:
+        codes = [code for load in loads for code in load.end()]
+    check(len(codes) > 50 and set(codes) == {"200"}, f"{len(codes)} requests: {set(codes)}; the package said {said}")
+    return said
+
+
+def reboot(machines):
+    for machine in machines:
+        machine.end()
+        machine.boot()
+
+
+def add_public_addresses(machines):
+    for number, machine in enumerate(machines, 10):
+        machine.run(f"ip address add 203.0.113.{number}/24 dev eth0")
+
+
+def check_upgrades(boot, folder, start_load):
+    """Yields a description of each upgrade that has worked. `boot` returns a fresh machine with the new package."""
+    built = subprocess.run([os.path.join(ROOT, "test/released")], stdout=subprocess.PIPE, text=True, check=True)
+    program = os.path.join(built.stdout.splitlines()[-1], LAST_RELEASE, "shoal")
+    package = released_package(program, folder)
+
+    with boot("alone") as server:
+        guides.connect([server])
+        install_release(server, program, package)
+        server.run("echo SHOAL_REQUIRE_TOKENS=true >>/etc/shoal/shoal.env")
+        start_proxy(server)
+        add_task(server, "web", "127.0.0.1", f'task.route = ["{HOSTS[0]}"]')
+        add_task(server, "rest", "localhost")
+        said = upgrade_under_load(server, [server], start_load)
+        check("you may have meant SHOAL_REQUIRE_TOKEN" in said and "GOSSIP_ALLOW" not in said, f"it said {said}")
+        check(server.says("ss -Hltn 'sport = 7946'").split()[3] == "127.0.0.1:7946", "the proxy is still open")
+        reboot([server])
+        wait_serving(server)
+    yield "is upgraded from the last release on one server without a key, closes its gossip, and serves after a reboot"
+
+    with boot("edge") as proxy, boot("remote") as other:
+        machines = [proxy, other]
+        guides.connect(machines)
+        add_public_addresses(machines)
+        for machine in machines:
+            install_release(machine, program, package)
+            machine.run("sed -i /PUBLIC_NEEDS_KEY/d /etc/shoal/shoal.env")  # So it is after an upgrade from 0.1.0.
+        proxy.run("ip route add default via 10.0.0.1")
+        start_proxy(proxy)
+        add_task(other, "web", "10.0.0.10", f'task.route = ["{HOSTS[0]}"]')
+        add_task(other, "rest", "203.0.113.10")
+        said = upgrade_under_load(proxy, machines, start_load)
+        check(re.search(r"SHOAL_GOSSIP_ALLOW=\S+203.0.113.11\S* to /etc/shoal/proxy.env", said), f"it said {said}")
+        reboot(machines)
+        guides.connect(machines)
+        add_public_addresses(machines)
+        wait_serving(proxy)
+        other.run("ip address add 203.0.113.99/24 dev eth0 && shoal members --join 203.0.113.10")
+        other.run("ip route replace 203.0.113.10 dev eth0 src 203.0.113.99")
+        other.run("shoal members --join 203.0.113.10", fails=True)
+    yield "is upgraded from the last release on two hosts without a key, and keeps only their members after a reboot"
