@@ -53,7 +53,7 @@ _shoal() {
         '*--allow[Networks that members may join from.]:value:_files' \
         '--attach[Attach to a server listening here, instead of running a command.]:value:_files' \
         '--backend[Backend to join.]:value:_files' \
-        '--bind[Gossip listen address, UDP and TCP; \[\:\:\] is dual-stack, and the default on IPv6-only hosts.]:value:_files' \
+        '--bind[Gossip listen address, UDP and TCP; 127.0.0.1 unless a key, join, advertise or allow is set.]:value:_files' \
         '--control-socket[Socket for shoal status and other commands; @ marks an abstract name.]:value:_files' \
         '--drain-timeout[Maximum time from SIGTERM to exit, if shorter than the platform allows.]:value:_files' \
         '--etcd-ca-file[CA certificates for verifying etcd.]:value:_files' \
@@ -68,7 +68,7 @@ _shoal() {
         '--gossip-enabled[Enable gossip; if false, discovery uses etcd only.]:value:(false true)' \
         '--gossip-label[Members with different labels ignore each other; serf agents have none.]:value:_files' \
         '--gossip-members-max[Maximum cluster size; memory is reserved for it.]:value:_files' \
-        '--gossip-public-needs-key[Without a key, refuse gossip from public addresses, except those in gossip.allow.]:value:(false true)' \
+        '--gossip-public-needs-key[Without a key, ignore public addresses, except the seeds and gossip.allow.]:value:(false true)' \
         '--gossip-reap-after[How long failed and left members are remembered.]:value:_files' \
         '--gossip-timing-awareness-max[Maximum factor by which poor local health slows probing; 1 disables.]:value:_files' \
         '--gossip-timing-dead-gossip-time[How long failed members still receive gossip, so they can refute.]:value:_files' \
@@ -160,7 +160,7 @@ _shoal() {
         '--acme-wildcards[Wildcards to order in place of the hosts that they cover.]:value:_files' \
         '--advertise[Address advertised to other members; auto follows the route to a seed.]:value:_files' \
         '*--allow[Networks that members may join from.]:value:_files' \
-        '--bind[Gossip listen address, UDP and TCP; \[\:\:\] is dual-stack, and the default on IPv6-only hosts.]:value:_files' \
+        '--bind[Gossip listen address, UDP and TCP; 127.0.0.1 unless a key, join, advertise or allow is set.]:value:_files' \
         '--control-socket[Socket for shoal status and other commands; @ marks an abstract name.]:value:_files' \
         '--drain-timeout[Maximum time from SIGTERM to exit, if shorter than the platform allows.]:value:_files' \
         '--etcd-ca-file[CA certificates for verifying etcd.]:value:_files' \
@@ -173,7 +173,7 @@ _shoal() {
         '--gossip-enabled[Enable gossip; if false, discovery uses etcd only.]:value:(false true)' \
         '--gossip-label[Members with different labels ignore each other; serf agents have none.]:value:_files' \
         '--gossip-members-max[Maximum cluster size; memory is reserved for it.]:value:_files' \
-        '--gossip-public-needs-key[Without a key, refuse gossip from public addresses, except those in gossip.allow.]:value:(false true)' \
+        '--gossip-public-needs-key[Without a key, ignore public addresses, except the seeds and gossip.allow.]:value:(false true)' \
         '--gossip-reap-after[How long failed and left members are remembered.]:value:_files' \
         '--gossip-timing-awareness-max[Maximum factor by which poor local health slows probing; 1 disables.]:value:_files' \
         '--gossip-timing-dead-gossip-time[How long failed members still receive gossip, so they can refute.]:value:_files' \
@@ -250,7 +250,7 @@ _shoal() {
       _arguments \
         '--advertise[Address advertised to other members; auto follows the route to a seed.]:value:_files' \
         '*--allow[Networks that members may join from.]:value:_files' \
-        '--bind[Gossip listen address, UDP and TCP; \[\:\:\] is dual-stack, and the default on IPv6-only hosts.]:value:_files' \
+        '--bind[Gossip listen address, UDP and TCP; 127.0.0.1 unless a key, join, advertise or allow is set.]:value:_files' \
         '--control-socket[Socket for shoal status and other commands; @ marks an abstract name.]:value:_files' \
         '--drain-timeout[Maximum time from SIGTERM to exit, if shorter than the platform allows.]:value:_files' \
         '--etcd-ca-file[CA certificates for verifying etcd.]:value:_files' \
@@ -263,7 +263,7 @@ _shoal() {
         '--gossip-enabled[Enable gossip; if false, discovery uses etcd only.]:value:(false true)' \
         '--gossip-label[Members with different labels ignore each other; serf agents have none.]:value:_files' \
         '--gossip-members-max[Maximum cluster size; memory is reserved for it.]:value:_files' \
-        '--gossip-public-needs-key[Without a key, refuse gossip from public addresses, except those in gossip.allow.]:value:(false true)' \
+        '--gossip-public-needs-key[Without a key, ignore public addresses, except the seeds and gossip.allow.]:value:(false true)' \
         '--gossip-reap-after[How long failed and left members are remembered.]:value:_files' \
         '--gossip-timing-awareness-max[Maximum factor by which poor local health slows probing; 1 disables.]:value:_files' \
         '--gossip-timing-dead-gossip-time[How long failed members still receive gossip, so they can refute.]:value:_files' \
