@@ -226,6 +226,9 @@ class ConfigText : private ConfigLines {
     if (options_.has_tls && lines_.empty() && !options_.is_for_editing) {
       line({"httpclient.ssl.verify none   # Unused. Remove this line in a copy."});
     }
+    if (!has_keyword(lines_for(lines_, "global"), "chroot") && !has_keyword(lines_for(lines_, "sections"), "chroot")) {
+      block(haproxy::kNoChrootLines);
+    }
     line({haproxy::kSteeringLine, " int(0)"});
     if (!options_.is_for_editing) line({lines_mark_line(lines_)});
     user_lines(without_grace(lines_for(lines_, "global")));

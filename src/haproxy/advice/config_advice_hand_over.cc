@@ -96,7 +96,7 @@ class HandOverReview {
       : review_(review),
         client_needs_(review),
         unix_bind_(review.config.find_global("unix-bind")),
-        chroot_(review.config.find_global("chroot")),
+        chroot_(review.config.chroot()),
         user_(review.config.find_global("user")) {
     if (user_ == nullptr) user_ = review.config.find_global("uid");
     for (const ConfigSection& section : review.config.sections()) {

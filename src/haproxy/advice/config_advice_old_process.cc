@@ -360,6 +360,8 @@ class OldProcessReview {
                       " send-proxy-v2 weight 0 non-stick maxconn 1000", undo_defaults(backend.default_server)}));
     if (backend.is_http) write_steering_variable(review_, fix);
     if (bind != nullptr) return;
+    // The hand-over must survive an update of HAProxy, so every version gets these lines.
+    if (!review_.config.names_chroot() && !socket.bind.starts_with("abns@")) review_.write_global(fix, kNoChrootLines);
     const std::string bind_line = concat({"bind ", socket.bind, socket.rights, " accept-proxy"});
     if (backend.is_http) {
       fix.add_section_above(*first_proxy_, http_frontend(bind_line));
@@ -381,7 +383,7 @@ class OldProcessReview {
   /// Returns the address of the bind's socket as seen from inside the chroot.
   [[nodiscard]] std::string address_of(const ConfigLine& bind) const {
     const std::string_view address = bind.word(1);
-    const ConfigLine* const chroot = review_.config.find_global("chroot");
+    const ConfigLine* const chroot = review_.config.chroot();
     const std::string root = chroot == nullptr ? "" : socket_key(concat({chroot->word(1), "/"}));
     const std::string key = socket_key(address);
     return config_word(root.size() > 1 && key.starts_with(root) ? "unix@" + key.substr(root.size() - 1) : address);

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "haproxy/advice/config_review.h"
 #include "haproxy/advice/hand_over_socket.h"
+#include "haproxy/advice/shipped_rules.h"
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {
@@ -24,6 +25,9 @@ constexpr AdviceText kNoHardStop = {Severity::kWarning, "`global` has no `hard-s
 constexpr AdviceText kMixesLuaStates = {
     Severity::kWarning, "hold.lua has `%1`, and another script `%2`",
     "before 3.0 HAProxy may fail to run both for one request, which is then not held and fails after a reload"};
+constexpr AdviceText kDefaultChroot = {
+    Severity::kWarning, "`global` has no `chroot`, so HAProxy enters an empty directory if it can",
+    "the hand-over cannot reach its socket from there, and requests fail after a reload"};
 
 bool is_admin_socket(const ConfigLine& line) { return word_after(line, "level") == "admin"; }
 
@@ -151,6 +155,16 @@ void review_lua_states(ConfigReview& review, const ConfigSection& global) {
              : fix.note("load it like the scripts that run for the same requests, or update HAProxy");
 }
 
+void review_default_chroot(ConfigReview& review, const ConfigSection& global) {
+  const Configuration& config = review.config;
+  if (!review.is_at_least({3, 5}) || config.chroot() != nullptr || config.find_global("set-dumpable") != nullptr)
+    return;
+  const auto has_path = [](const ConfigLine* bind) { return !socket_path(bind->word(1)).empty(); };
+  if (std::none_of(review.hand_over_binds.begin(), review.hand_over_binds.end(), has_path)) return;
+  Fix fix = review.report(kDefaultChroot, global, global.header);
+  review.write_global(fix, kNoChrootLines);
+}
+
 }  // namespace
 
 void review_process(ConfigReview& review) {
@@ -162,6 +176,7 @@ void review_process(ConfigReview& review) {
   if (!review.lacks_admin_socket) review_listener_transfer(review, *global);
   review_hard_stop(review, *global);
   review_lua_states(review, *global);
+  review_default_chroot(review, *global);
   if (const ConfigSection* const only = review.config.backend(review.sidecar.default_backend);
       only != nullptr && !only->name.empty()) {
     review.report(kOtherDefaultBackend, *only, only->header).set("", "default_backend", only->name);

@@ -141,7 +141,7 @@ class ConfigReview {
   void read_servers(ReviewedBackend& backend) const;
 
   std::map<std::string_view, std::size_t> index_;
-  const ConfigLine* chroot_ = config.find_global("chroot");
+  const ConfigLine* chroot_ = config.chroot();
   // This is the first `global`, `defaults`, `frontend`, `backend` or `listen` section.
   const ConfigSection* first_section_ = nullptr;
   LinePlaces places_;

@@ -1,6 +1,7 @@
 #include "haproxy/advice/hand_over_socket.h"
 
 #include "base/hash.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
 
@@ -12,7 +13,7 @@ SocketDirectory::SocketDirectory(const Configuration& config, std::string_view o
     path = other_socket.substr(0, other_socket.rfind('/'));
   } else if (pidfile != nullptr && pidfile->word(1).starts_with('/')) {
     path = pidfile->word(1).substr(0, pidfile->word(1).rfind('/'));
-  } else if (config.find_global("chroot") != nullptr) {
+  } else if (config.chroot() != nullptr && config.chroot()->word(1) != "/") {
     path = "/var/run";  // An HAProxy that uses `chroot` starts as root, so it can write here.
   } else {
     // Unlike /tmp, /dev/shm is writable in a read-only container, and systemd neither hides nor cleans it.
@@ -26,7 +27,7 @@ SocketDirectory::SocketDirectory(const Configuration& config, std::string_view o
 HandOverSocket::HandOverSocket(const ConfigReview& review, std::string_view name) {
   // This is less than the kernel's limit, because HAProxy first binds to the path plus a temporary suffix.
   constexpr std::size_t kSocketPathMax = 97;
-  const ConfigLine* const chroot = review.config.find_global("chroot");
+  const ConfigLine* const chroot = review.config.chroot();
   const ConfigLine* const unix_bind = review.config.find_global("unix-bind");
   const std::string_view prefix = unix_bind == nullptr ? "" : word_after(*unix_bind, "prefix");
   std::string_view root = chroot == nullptr ? "" : chroot->word(1);
@@ -48,7 +49,7 @@ HandOverSocket::HandOverSocket(const ConfigReview& review, std::string_view name
   const std::string file = file_name(directory.size() + file_name(name).size() <= kSocketPathMax ? name : "");
   // Fall back to an abstract socket if no path would work. With `chroot auto`, HAProxy's root is an empty, unnamed
   // directory, so it can reach no socket file.
-  if (root == "auto" || !concat({directory, "/"}).starts_with(prefix) ||
+  if (is_one_of(root, "auto opportunistic") || !concat({directory, "/"}).starts_with(prefix) ||
       directory.size() + file.size() > kSocketPathMax) {
     bind = server = "abns@" + file_name("").substr(1);
     note =

@@ -54,6 +54,10 @@ void replace_hold_script(const ConfigReview& review, Fix& fix, const ConfigLine&
 /// Adds kSteeringLine to `global` if it is missing, or corrects its initial value if necessary.
 void write_steering_variable(const ConfigReview& review, Fix& fix);
 
+/// HAProxy 3.5 enters an empty directory unless the file has a `chroot`, and then reaches no socket by its path. Only
+/// since 3.4 does `chroot /` need no privilege.
+inline constexpr std::string_view kNoChrootLines = ".if version_atleast(3.5)\nchroot /\n.endif";
+
 struct HoldRule {
   Stage stage = Stage::kRequest;  // The stage is either kRequest or kContent.
   // If this is empty, the rule is for a backend section, and holds requests whenever that backend has no servers.

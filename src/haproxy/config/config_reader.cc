@@ -167,6 +167,7 @@ class ConfigParser {
     // HAProxy treats an empty word as the end of the line.
     line.words.erase(std::find(line.words.begin(), line.words.end(), std::string()), line.words.end());
 
+    if (line.word(0) == "chroot") out_.names_chroot_ = true;
     const ConditionResult branch = active();
     if (branch.holds && !line.is_certain) note_unresolved(line);
     line.is_certain = line.is_certain && branch.is_certain;
@@ -348,6 +349,13 @@ const ConfigLine* Configuration::find_global(std::string_view keyword) const {
   for (auto index = globals_.rbegin(); index != globals_.rend(); ++index) {
     const ConfigLine* const line = last_mention(sections_[*index], keyword);
     if (line != nullptr) return line->starts_with(keyword) ? line : nullptr;
+  }
+  return nullptr;
+}
+
+const ConfigLine* Configuration::chroot() const {
+  for (const std::size_t index : globals_) {
+    if (const auto lines = find_all(sections_[index], "chroot"); !lines.empty()) return lines.front();
   }
   return nullptr;
 }

@@ -87,6 +87,10 @@ class Configuration {
   /// later `no KEYWORD` cancels it.
   [[nodiscard]] const ConfigLine* find_global(std::string_view keyword) const;
   [[nodiscard]] std::vector<const ConfigSection*> globals() const;
+  /// Returns the `chroot` line that HAProxy obeys, which is the first, or null.
+  [[nodiscard]] const ConfigLine* chroot() const;
+  /// Returns true if the files have a `chroot` line, even in a branch of an `.if` that this HAProxy skips.
+  [[nodiscard]] bool names_chroot() const { return names_chroot_; }
   /// Returns the line's position as "FILE:LINE".
   [[nodiscard]] std::string location(const ConfigLine& line) const;
   /// Returns "FILE:LINE" for the first few lines whose meaning shoal cannot determine. Such a line has an unresolved
@@ -102,6 +106,7 @@ class Configuration {
   std::vector<std::size_t> globals_;
   std::map<std::string, std::size_t, std::less<>> backends_;
   std::vector<std::string> unresolved_;
+  bool names_chroot_ = false;
 };
 
 }  // namespace shoal::haproxy

@@ -656,9 +656,16 @@ TEST_CASE("a hand-over that does not lead back to its backend is reported") {
 
 TEST_CASE("a hand-over socket that HAProxy cannot reach is reported") {
   const std::string server = "server next unix@/var/run/haproxy/";
+  const std::string without_chroot = replaced(packaged(), "chroot /", "");
+  const Change on_3_5 = [](SidecarUse& sidecar) { sidecar.version = "3.5.0"; };
   check_cases({
       {with_global("chroot /var/lib/haproxy"), "error: `server next` of the backend shoal cannot reach"},
       {with_global("chroot /run/haproxy/", replaced(packaged(), server, "server next unix@/")), ""},
+      {packaged(), "", on_3_5},
+      {without_chroot, ""},
+      {without_chroot, "warning: `global` has no `chroot`", on_3_5},
+      {with_global("set-dumpable", without_chroot), "", on_3_5},
+      {with_global("chroot /var/lib/haproxy"), "error: `server next` of the backend shoal cannot reach", on_3_5},
       {with_global("user haproxy"), "add `user haproxy` to `bind unix@"},
       {with_global("uid 99\nunix-bind uid 99"), ""},
       {with_global("user root"), ""},

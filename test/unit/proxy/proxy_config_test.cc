@@ -24,6 +24,12 @@ std::string section(const std::string& text, const std::string& head) {
 
 }  // namespace
 
+TEST_CASE("HAProxy 3.5 enters no chroot, unless the user's lines have one") {
+  CHECK(contains(text_of({}), ".if version_atleast(3.5)\n    chroot /\n    .endif"));
+  CHECK_FALSE(contains(text_of({{"global", "\tchroot auto"}}), "chroot /"));
+  CHECK_FALSE(contains(text_of({{"sections", "global\n  chroot auto"}}), "chroot /"));
+}
+
 TEST_CASE("Failures are counted with a stick counter, unless the user's lines may have removed it") {
   CHECK(contains(section(text_of({}), "backend shoal_successor"), "track-sc2"));
   CHECK_FALSE(contains(text_of({{"global", "tune.stick-counters 1"}}), "track-sc2"));
