@@ -399,9 +399,9 @@ class ConfigText : private ConfigLines {
     if (options_.expects_proxy_protocol) line({"tcp-request connection expect-proxy layer4 if shoal_trusted"});
     const ForwardedHeaders forwarded(options_, !options_.is_for_editing && !user_mentions("set-src"));
     forwarded.write_session_rules(*this);
-    line({"# A worker must not find another path in the request than HAProxy does."});
+    line({"# A worker must not find another path or host in the request than HAProxy does."});
     line({kReadHost});
-    line({R"(http-request deny status 400 if { var(txn.shoal_authority) -m sub / ? '#' '\' })"});
+    line({R"(http-request deny status 400 if { var(txn.shoal_authority) -m sub / ? '#' '\' @ , ' ' })"});
     line({"http-request set-uri %[pathq] if !{ url_beg / } { fc_http_major 1 } { path_beg / }"});
     write_tunnel_rules();
     if (options_.answers_challenges) write_challenge_rules();

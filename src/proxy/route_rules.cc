@@ -8,13 +8,11 @@
 #include "proxy/answer_rules.h"
 #include "proxy/auth_rules.h"
 #include "proxy/error_pages.h"
+#include "proxy/forwarded_headers.h"
 #include "route/route_map.h"
 
 namespace shoal::proxy {
 namespace {
-
-// A client's address is sought behind at most this many trusted proxies.
-constexpr int kTrustedHopsMax = 4;
 
 void replace_each(std::string& text, std::string_view mark, std::string_view replacement) {
   for (std::size_t at = text.find(mark); at != std::string::npos; at = text.find(mark, at + replacement.size())) {
@@ -56,7 +54,10 @@ void RouteRules::write_request_rules(bool may_divert) {
                route::kSticky, "|", route::kCompress, ")=[^&]*)*&$' }"});
   }
   write_path_check();
-  write_client_address();
+  write_client_search(
+      options_.trusted,
+      " if " + has_option(route::kAllow) + (options_.inputs.auth.empty() ? "" : " || " + has_option(route::kAuth)),
+      out_);
   for (const route::OptionSpec& option : route::option_table()) write_check(option);
   if (may_divert) write_passing_on();
   write_header_edits();
@@ -100,29 +101,6 @@ void RouteRules::write_path_check() {
                  "http-request set-var(txn.shoal_path_check) @value if @has shoal_is_odd\n"
                  "http-request lua.shoal_check_path if { var(txn.shoal_path_check) -m found }\n"
                  "http-request deny deny_status 400 if { var(txn.shoal_path_check) -m found }");
-}
-
-std::string acl_pattern(const Cidr& range) {
-  constexpr int kMappedPrefixBits = 96;
-  const int bits = range.bits + (range.addr.raw().size() == 4 ? kMappedPrefixBits : 0);
-  return std::string(range.addr.is_v4() ? "::ffff:" : "").append(to_text(range.addr).view()) + "/" +
-         std::to_string(bits);
-}
-
-/// Sets txn.shoal_client to the last address on the request's way that is not in proxy.trusted. Earlier addresses in
-/// X-Forwarded-For are the client's own claims. The proxy has already appended the connection's address to that header.
-void RouteRules::write_client_address() {
-  out_.line({"http-request set-var(txn.shoal_client) src,concat() if ", has_option(route::kAllow),
-             options_.inputs.auth.empty() ? "" : " || " + has_option(route::kAuth)});
-  if (options_.trusted.empty()) return;
-  for (const Cidr& range : options_.trusted) {
-    out_.line({"acl shoal_is_balancer var(txn.shoal_client) -m ip ", acl_pattern(range)});
-  }
-  for (int hop = 1; hop <= kTrustedHopsMax; ++hop) {
-    // Some load balancers write the client's port after its address.
-    out_.line({"http-request set-var(txn.shoal_client) 'req.hdr(X-Forwarded-For,-", std::to_string(hop + 1),
-               R"re(),regsub("^([0-9.]+):[0-9]+$|^[[](.*)[]](:[0-9]+)?$",\1\2)' if shoal_is_balancer)re"});
-  }
 }
 
 /// Sets txn.shoal_address to the client's address in 8 or 32 hex digits. Only a header can turn text into an address

@@ -33,9 +33,6 @@ inline constexpr std::string_view kAccessLogLines =
 [[nodiscard]] std::string option_value(std::string_view name);
 /// Returns the embedded script proxy/routes.lua.
 [[nodiscard]] std::string_view routes_script_text();
-/// Returns an ACL's pattern for exactly the addresses of `range`. With the pattern 10.0.0.0/8, HAProxy would also match
-/// 2002:a00:1::5 and ::10.0.0.1, so this writes an IPv4 range in IPv6's notation.
-[[nodiscard]] std::string acl_pattern(const Cidr& range);
 
 inline constexpr std::string_view kSmallRetryCopies =
     "# Without this option, HAProxy copies a whole buffer for each request that it may repeat.\n"
@@ -84,7 +81,6 @@ class RouteRules {
   void write_edit_actions(std::string_view stage, std::string_view option);
   void write_passing_on();
   void write_path_check();
-  void write_client_address();
   void write_address_digits();
   void write_redirect_backend();
 

@@ -340,7 +340,8 @@ end
 
 local function question_for(txn, server)
   local method, host, uri = txn.sf:method(), txn.sf:req_fhdr("host"), txn.sf:pathq()
-  local client = txn:get_var("txn.shoal_client")
+  -- A load balancer may name no client. Without a valid address here, a server might judge the proxy's own.
+  local client = txn:get_var("txn.shoal_client") or "0.0.0.0"
   return "GET " .. server.target .. " HTTP/1.1\r\nhost: " .. server.host .. "\r\nshoal-auth: " .. server.name ..
     "\r\nx-forwarded-host: " .. host .. "\r\nx-forwarded-method: " .. method .. "\r\nx-forwarded-uri: " .. uri ..
     "\r\nx-original-url: " .. original_url(txn, host, uri) .. "\r\nx-original-uri: " .. uri ..

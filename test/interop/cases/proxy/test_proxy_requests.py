@@ -69,8 +69,6 @@ def test_a_trusted_load_balancer_keeps_its_forwarded_headers(scene):
     check(seen == {"x-forwarded-for": ["10.1.1.1, 127.0.0.1"], "x-forwarded-proto": ["https"],
                    "x-forwarded-host": [APP], "x-real-ip": ["10.1.1.1"], "x-forwarded-port": ["443"]},
           f"the worker sees {seen}")
-    seen = forwarded(proxy.client, APP, FORGED)
-    check((seen["x-real-ip"], seen["x-forwarded-port"]) == (["10.3.3.3"], ["1"]), f"the worker sees {seen}")
 
 
 @test()

@@ -28,9 +28,10 @@ def split(url):
 
 class Client:
     """An HTTP client for one port on 127.0.0.1. With `ca_file`, it uses TLS and verifies the host name. URLs are
-    written without a scheme, as in "app.test/path"."""
+    written without a scheme, as in "app.test/path". `source` is the address from which it connects."""
 
-    def __init__(self, port, ca_file=None):
+    def __init__(self, port, ca_file=None, source=None):
+        self._source = source and (source, 0)
         self.port, self._context = port, ssl.create_default_context(cafile=ca_file) if ca_file else None
 
     def ignoring_time(self):
@@ -42,7 +43,7 @@ class Client:
     def socket_to(self, host):
         # This event tells runner/verdict.py never to retry the test, because a retry could hide a lost request.
         sys.audit("shoal.request")
-        plain = socket.create_connection(("127.0.0.1", self.port), 30)
+        plain = socket.create_connection(("127.0.0.1", self.port), 30, self._source)
         return self._context.wrap_socket(plain, server_hostname=host) if self._context else plain
 
     def connect(self, host):
