@@ -84,6 +84,7 @@ struct RouteLookup {
   std::uint16_t http_port = 0;  // A port is 0 if its protocol is off.
   std::uint16_t https_port = 0;
   bool has_certificate = false;
+  bool is_ordered = false;  // True if the proxy orders the host's certificate, and so redirects it even without one.
   std::string certificate_fault{};  // This explains why HTTPS fails for the host. It is empty if HTTPS works.
   std::string certificate_fix{};
   std::string certificate_distrust{};  // This explains why HTTPS works only for clients that trust a further root.
@@ -118,6 +119,7 @@ void visit(V& v, RouteLookup& x) {
   v("http_port", x.http_port);
   v("https_port", x.https_port);
   v("has_certificate", x.has_certificate);
+  v("is_ordered", x.is_ordered);
   v("certificate_fault", x.certificate_fault);
   v("certificate_fix", x.certificate_fix);
   v("certificate_distrust", x.certificate_distrust);

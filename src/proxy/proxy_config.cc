@@ -433,10 +433,14 @@ class ConfigText : private ConfigLines {
   }
 
   void write_redirect() {
+    line({"acl shoal_is_secure ssl_fc"});
+    line({"acl shoal_is_secure req.hdr(x-forwarded-proto) -i https"});
     line({"acl shoal_has_certificate var(txn.shoal_host),map_str(", files_.https_map, ") -m found"});
     line({"acl shoal_has_certificate ", kToWildcard, ",map_str(", files_.https_map, ") -m found"});
-    line({"http-request set-var(txn.shoal_lacks_tls) bool(true) if !{ ssl_fc } shoal_has_certificate",
-          " !{ req.hdr(x-forwarded-proto) -i https }"});
+    constexpr std::string_view kNeedsTls = "http-request set-var(txn.shoal_lacks_tls) bool(true) if !shoal_is_secure ";
+    line({kNeedsTls, "shoal_has_certificate"});
+    // Nothing orders certificates for a copy of the configuration.
+    if (!options_.is_for_editing) write_ordered_hosts(kNeedsTls);
     constexpr std::string_view kLacksTls = "{ var(txn.shoal_lacks_tls) -m found }";
     if (options_.has_lua) {
       line({"http-request lua.shoal_find_plain_route if ", kLacksTls, " { str(:plain/),map_beg(", files_.route_map,
@@ -453,6 +457,28 @@ class ConfigText : private ConfigLines {
       redirect(":" + std::to_string(port), " { var(txn.shoal_authority) -m sub : }");
     }
     redirect("", "");
+  }
+
+  /// Applies `rule` to the requests for which OrderedHosts::covers() is true. This reads the route map itself, so that
+  /// a new route is never served in plain HTTP, not even for a moment.
+  void write_ordered_hosts(std::string_view rule) {
+    const OrderedHosts& ordered = options_.ordered;
+    if (ordered.domains.empty()) return;
+    line({"# A host is also redirected while the order of its certificate is pending or fails."});
+    for (const std::string& wildcard : ordered.wildcards) line({rule, "{ ", kToWildcard, " -m str ", wildcard, " }"});
+    for (const std::string& domain : ordered.domains) {
+      line({"acl shoal_is_in_domains str(.),concat(,txn.shoal_host) -m end .", domain});
+    }
+    const auto add_routes_of = [this](std::string_view host) {
+      line({"acl shoal_is_ordered ", host, ",concat(,txn.shoal_path,/?),map_beg(", files_.route_map, ") -m found"});
+    };
+    add_routes_of("var(txn.shoal_host)");
+    if (ordered.has_wildcard_routes) {
+      add_routes_of(kToWildcard);
+      add_routes_of("var(txn.shoal_host),regsub(^[^.]+,**)");
+    }
+    line({"http-request set-var(txn.shoal_path) path unless shoal_is_secure"});
+    line({rule, "shoal_is_in_domains shoal_is_ordered"});
   }
 
   void write_lookup() {

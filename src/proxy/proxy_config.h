@@ -13,6 +13,7 @@
 #include "base/endpoint.h"
 #include "config/config.h"
 #include "proxy/memory/budget.h"
+#include "proxy/ordered_hosts.h"
 
 namespace shoal::proxy {
 
@@ -97,6 +98,7 @@ struct ConfigOptions {
   bool has_tls = true;
   bool has_access_log = true;
   bool answers_challenges = false;
+  OrderedHosts ordered{};
   bool is_for_editing = false;
   // This is the path of the certificate in files.default_list. If it is empty, that list is not used, and HAProxy
   // refuses clients that send no SNI or an unknown one.

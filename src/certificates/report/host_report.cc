@@ -11,6 +11,8 @@ namespace {
 using admin::CertificateRow;
 using admin::CertificateState;
 
+constexpr const char* kIsUnreachable = "clients cannot reach it, because it is served only by HTTPS";
+
 std::string source_of(const HostFacts& facts, bool is_ordered, const config::Config& config) {
   if (facts.served == nullptr) return is_ordered ? "acme" : facts.is_in_local_ca && facts.is_routed ? "local" : "";
   if (!config.acme.email.empty() && facts.file.starts_with(config.acme.dir + "/certificates/")) return "acme";
@@ -68,15 +70,16 @@ void judge_served(const HostFacts& facts, std::int64_t now_ms, CertificateRow& r
 }
 
 std::string what_clients_get(const CertificateRow& row) {
-  if (row.state == CertificateState::kMissing) return "it has no HTTPS";
+  if (row.state == CertificateState::kMissing) return kIsUnreachable;
   if (row.fails_clients()) return "clients refuse the present one, because " + row.fault;
   return "the present one expires at " + moment_text(row.expires_ms.value_or(0));
 }
 
 admin::Finding verdict_finding(const CertificateRow& row, const config::Config& config) {
   if (row.state == CertificateState::kMissing) {
-    return {row.host, "the host has a route, but no certificate", "it has no HTTPS", row.fix,
-            config.proxy.http ? admin::kWarning : admin::kError};
+    const bool is_served = config.proxy.http && row.source != "acme";
+    return {row.host, "the host has a route, but no certificate", is_served ? "it has no HTTPS" : kIsUnreachable,
+            row.fix, is_served ? admin::kWarning : admin::kError};
   }
   const std::string fix =
       row.source == "file" && !row.file.empty() ? row.fix + " (the file is " + row.file + ")" : row.fix;

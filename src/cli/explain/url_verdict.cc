@@ -338,8 +338,8 @@ class UrlJudge {
       out_.notes.push_back(elsewhere + "; the request reaches it only if something forwards that port");
     }
     if (!is_https) {
-      if (!lookup_.has_certificate || lookup_.is_challenge || lookup_.is_routed_challenge) return;
-      if (option(route::kPlainHttp)) return;
+      if (!lookup_.has_certificate && !lookup_.is_ordered) return;
+      if (lookup_.is_challenge || lookup_.is_routed_challenge || option(route::kPlainHttp)) return;
       route::Url target = url_;
       target.scheme = "https";
       // The proxy puts its HTTPS port into the redirect only if that port is not 443 and the request's Host header has

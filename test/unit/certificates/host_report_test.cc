@@ -108,7 +108,7 @@ TEST_CASE_FIXTURE(Hosts, "A failed order is only a warning while the host has a 
   fail("a.test", Cause::kNoConnection);
   CHECK(findings({row({"a.test", &certificate, &accepted})}).at(0).severity == admin::kWarning);
   const admin::Finding found = findings({row({"a.test"})}).at(0);
-  CHECK((found.severity == admin::kError && found.matters == "it has no HTTPS"));
+  CHECK((found.severity == admin::kError && contains(found.matters, "cannot reach it")));
   CHECK((contains(found.fix, "port 80") && contains(found.fix, "the next try is at 1970-01-04")));
 }
 

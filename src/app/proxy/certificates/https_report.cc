@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "certificates/report/certificate_report.h"
 #include "certificates/report/host_report.h"
+#include "proxy/ordered_hosts.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -81,6 +82,7 @@ void HttpsReport::amend(const std::string& host, admin::RouteLookup& out) const 
                                  parts_.published->find(host) == parts_.published->find(route::wildcard_of(host));
   const admin::CertificateRow row = row_of(is_below_wildcard ? route::wildcard_of(host) : host);
   out.has_certificate = row.expires_ms.has_value();
+  out.is_ordered = proxy::OrderedHosts::of(config_).covers(host, out.route ? out.route->route : "");
   // Clients that have the root accept an untrusted certificate, so that is no reason to say that the URL fails.
   if (row.state == admin::CertificateState::kUntrusted) out.certificate_distrust = row.fault;
   if (!row.fails_clients() || row.state == admin::CertificateState::kUntrusted) return;

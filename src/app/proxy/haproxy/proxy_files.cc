@@ -119,6 +119,7 @@ proxy::ConfigOptions config_options(const config::Config& config, const proxy::I
           .has_tls = settings.has_tls,
           .has_access_log = settings.access_log,
           .answers_challenges = !config.acme.email.empty(),
+          .ordered = proxy::OrderedHosts::of(config),
           .expects_proxy_protocol = settings.expects_proxy_protocol,
           .inputs = inputs,
           .memory_bytes = settings.memory_limit ? *settings.memory_limit : proxy::default_budget_bytes(kernel_text),

@@ -1,10 +1,12 @@
 """Tests how the proxy orders certificates with the ACME client lego, against the test certificate authority Pebble."""
+import json
 import pathlib
 import signal
 import stat
 
 from rig import check, hold_true, test, wait_until
 from rig.cli import doctor
+from rig.cli.commands import ask
 from rig.cli.http_port import sample
 from rig.proxy.authorities import Authority, Pebble
 from rig.proxy.client import Client, RoutedLoad
@@ -114,7 +116,7 @@ def test_a_failed_order_is_reported_and_retried_after_a_wait_that_survives_a_res
     finding, _ = doctor.wait_for(proxy, "lost.example.com.*cannot be ordered.*refused.*next try", timeout=60)
     check(finding["severity"] == "error", f"{finding}")
     check(sample(proxy.metrics(), "shoal_acme_hosts_failing") == 1, "the metric of failing hosts")
-    proxy.client.expect({"lost.example.com": "lost"})
+    proxy.client.expect({"lost.example.com": 308})
     proxy.kill()
     proxy.start().wait_serving(lost)
     doctor.wait_for(proxy, "lost.example.com.*cannot be ordered")
@@ -124,6 +126,40 @@ def test_a_failed_order_is_reported_and_retried_after_a_wait_that_survives_a_res
     pebble.point("lost.example.com", "127.0.0.1")
     secure.wait_certificate("lost.example.com", timeout=100)
     wait_until(lambda: sample(proxy.metrics(), "shoal_acme_hosts_failing") == 0, 10, "the metric to fall")
+
+
+@test(seconds=120)
+def test_a_host_is_redirected_while_its_order_is_pending_or_fails_unless_it_has_plain_http(scene):
+    pebble = Pebble(scene)
+    lost, plain = "lost.example.com", "plain.example.com"
+    for host in (lost, plain):
+        pebble.point(host, "127.0.0.9")
+    settings = pebble.settings()
+    # The proxy orders no certificate for these routes, so they have only plain HTTP.
+    settings["proxy"]["routes"] = [f"{route} web" for route in ("*", "*.pr.example.com", "notexample.com")]
+    proxy = Proxy(scene, https=True, more=settings)
+    serving_task(scene, proxy, "web", backend="web")
+    serving_task(scene, proxy, "plain", plain, route_option=["plain_http=true"])
+    serving_task(scene, proxy, "lost", lost, f"{lost}/crl", route_option=[f"{lost}/crl plain_http=true"])
+    wanted = {f"{lost}/login": 308, "LOST.example.com.": 308, f"{lost}/crl": "lost", plain: "plain",
+              f"{lost}/.well-known/acme-challenge/other": "lost", "other.example.com": "web",
+              "a.pr.example.com": "web", "notexample.com": "web"}
+    proxy.client.expect(wanted)
+    finding, _ = doctor.wait_for(proxy, f"{lost}.*cannot be ordered", timeout=60)
+    check("cannot reach it" in finding["matters"], f"{finding}")
+    proxy.client.expect(wanted)
+    for url, who in wanted.items():
+        verdict = json.loads(ask(proxy, "explain", "-o", "json", f"http://{url}")[1])
+        check(bool(verdict.get("redirect")) == (who == 308), f"for {url}, `shoal explain` says {verdict}")
+
+
+@test(seconds=90)
+def test_the_hosts_of_an_ordered_wildcard_are_redirected_before_it_arrives(scene):
+    proxy = OrderingProxy(scene, Pebble(scene), ["*", "*.pr.example.com", "**.deep.example.com"], dns="exec",
+                          wildcards=["*.example.com"], env={"EXEC_PATH": "/bin/false"})
+    serving_task(scene, proxy, "web", backend="web")
+    proxy.client.expect({"a.example.com": 308, "a.pr.example.com": 308, "a.deep.example.com": 308,
+                         "a.b.deep.example.com": "web", "a.b.example.com": "web", "example.com": "web"})
 
 
 @test(seconds=90)

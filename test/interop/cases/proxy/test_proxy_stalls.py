@@ -94,7 +94,7 @@ def with_hanging_lego(scene, settings):
     lego.write_text('#!/bin/sh\n[ "$1" = --version ] || exec sleep 200\n', "ascii")
     lego.chmod(0o755)
     proxy = Proxy(scene, https=True, start=False, more={
-        "proxy": {"domains": ["example.com"], **settings},
+        "proxy": {"domains": ["example.com"], "routes": [f"{APP} web plain_http=true"], **settings},
         "acme": {"email": "ops@example.com", "accept_terms": True, "server": "https://127.0.0.1:1/dir"}})
     proxy.env = {"PATH": f"{lego.parent}:/usr/sbin:/usr/bin"}
     return proxy.start()
@@ -138,7 +138,8 @@ def test_a_stalled_proxy_dir_holds_up_only_new_routes(scene):
         task = serving_task(scene, proxy, "web-1", APP, backend="web")
         with remote.stalled():
             check(proxy.client.who(CHALLENGE) == "web-1", "a challenge does not reach the worker")
-            shop = routed_task(scene, proxy, "shop", "shop.example.com", backend="shop")
+            shop = routed_task(scene, proxy, "shop", "shop.example.com", backend="shop",
+                               route_option=["plain_http=true"])
             task = replace_under_load(scene, proxy, task, "web-2")
             wait_reported(proxy, remote.path)
             proxy.signal(signal.SIGHUP)

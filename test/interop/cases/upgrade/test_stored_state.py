@@ -153,7 +153,7 @@ def test_acme_certificates_and_the_account_come_from_the_released_files(scene, c
     stage = AcmeProxy(scene, program_of(commit))
     restart_as(SHOAL, stage.proxy)
     stage.secure.expect({APP: "web"})
-    stage.proxy.client.expect({LOST: "lost"})
+    stage.proxy.client.expect({LOST: 308})
     check_orders_nothing_again(stage, commit)
     check_renews_with_the_same_account(stage)
 
