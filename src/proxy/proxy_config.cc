@@ -226,6 +226,9 @@ class ConfigText : private ConfigLines {
     if (options_.has_tls && lines_.empty() && !options_.is_for_editing) {
       line({"httpclient.ssl.verify none   # Unused. Remove this line in a copy."});
     }
+    if (!has_keyword(lines_for(lines_, "global"), "chroot") && !has_keyword(lines_for(lines_, "sections"), "chroot")) {
+      block(haproxy::kNoChrootLines);
+    }
     line({haproxy::kSteeringLine, " int(0)"});
     if (!options_.is_for_editing) line({lines_mark_line(lines_)});
     user_lines(without_grace(lines_for(lines_, "global")));
@@ -396,9 +399,9 @@ class ConfigText : private ConfigLines {
     if (options_.expects_proxy_protocol) line({"tcp-request connection expect-proxy layer4 if shoal_trusted"});
     const ForwardedHeaders forwarded(options_, !options_.is_for_editing && !user_mentions("set-src"));
     forwarded.write_session_rules(*this);
-    line({"# A worker must not find another path in the request than HAProxy does."});
+    line({"# A worker must not find another path or host in the request than HAProxy does."});
     line({kReadHost});
-    line({R"(http-request deny status 400 if { var(txn.shoal_authority) -m sub / ? '#' '\' })"});
+    line({R"(http-request deny status 400 if { var(txn.shoal_authority) -m sub / ? '#' '\' @ , ' ' })"});
     line({"http-request set-uri %[pathq] if !{ url_beg / } { fc_http_major 1 } { path_beg / }"});
     write_tunnel_rules();
     if (options_.answers_challenges) write_challenge_rules();
@@ -430,10 +433,14 @@ class ConfigText : private ConfigLines {
   }
 
   void write_redirect() {
+    line({"acl shoal_is_secure ssl_fc"});
+    line({"acl shoal_is_secure req.hdr(x-forwarded-proto) -i https"});
     line({"acl shoal_has_certificate var(txn.shoal_host),map_str(", files_.https_map, ") -m found"});
     line({"acl shoal_has_certificate ", kToWildcard, ",map_str(", files_.https_map, ") -m found"});
-    line({"http-request set-var(txn.shoal_lacks_tls) bool(true) if !{ ssl_fc } shoal_has_certificate",
-          " !{ req.hdr(x-forwarded-proto) -i https }"});
+    constexpr std::string_view kNeedsTls = "http-request set-var(txn.shoal_lacks_tls) bool(true) if !shoal_is_secure ";
+    line({kNeedsTls, "shoal_has_certificate"});
+    // Nothing orders certificates for a copy of the configuration.
+    if (!options_.is_for_editing) write_ordered_hosts(kNeedsTls);
     constexpr std::string_view kLacksTls = "{ var(txn.shoal_lacks_tls) -m found }";
     if (options_.has_lua) {
       line({"http-request lua.shoal_find_plain_route if ", kLacksTls, " { str(:plain/),map_beg(", files_.route_map,
@@ -450,6 +457,28 @@ class ConfigText : private ConfigLines {
       redirect(":" + std::to_string(port), " { var(txn.shoal_authority) -m sub : }");
     }
     redirect("", "");
+  }
+
+  /// Applies `rule` to the requests for which OrderedHosts::covers() is true. This reads the route map itself, so that
+  /// a new route is never served in plain HTTP, not even for a moment.
+  void write_ordered_hosts(std::string_view rule) {
+    const OrderedHosts& ordered = options_.ordered;
+    if (ordered.domains.empty()) return;
+    line({"# A host is also redirected while the order of its certificate is pending or fails."});
+    for (const std::string& wildcard : ordered.wildcards) line({rule, "{ ", kToWildcard, " -m str ", wildcard, " }"});
+    for (const std::string& domain : ordered.domains) {
+      line({"acl shoal_is_in_domains str(.),concat(,txn.shoal_host) -m end .", domain});
+    }
+    const auto add_routes_of = [this](std::string_view host) {
+      line({"acl shoal_is_ordered ", host, ",concat(,txn.shoal_path,/?),map_beg(", files_.route_map, ") -m found"});
+    };
+    add_routes_of("var(txn.shoal_host)");
+    if (ordered.has_wildcard_routes) {
+      add_routes_of(kToWildcard);
+      add_routes_of("var(txn.shoal_host),regsub(^[^.]+,**)");
+    }
+    line({"http-request set-var(txn.shoal_path) path unless shoal_is_secure"});
+    line({rule, "shoal_is_in_domains shoal_is_ordered"});
   }
 
   void write_lookup() {
