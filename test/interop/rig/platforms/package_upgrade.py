@@ -59,7 +59,7 @@ def upgrade_under_load(proxy, machines, start_load):
     loads, said = [start_load(proxy, f"-H 'Host: {host}' http://127.0.0.1/") for host in HOSTS], ""
     try:
         for machine in machines:
-            said += machine.run("dpkg --force-confold -i ~root/shoal_*.deb").stderr
+            said += machine.run("dpkg -i ~root/shoal_*.deb").stderr
             proxy.run("shoal wait --serving 2")
         for machine in machines:
             machine.run("for unit in $(systemctl list-units --plain --no-legend 'shoal-task@*' | cut -d ' ' -f 1); do "
