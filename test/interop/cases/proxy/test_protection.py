@@ -8,6 +8,7 @@ import time
 
 from rig import check, free_port, hold_true, test, wait_until
 from rig.cli import doctor
+from rig.proxy.client import Client
 from rig.proxy.options import QUICK_HASH, SLOW_HASH, login, option_task, raw_status, seen, serving, user_line
 from rig.proxy.proxy import Proxy
 
@@ -203,8 +204,8 @@ def test_a_protected_part_of_an_application_under_a_path_keeps_its_own_path(scen
 
 @test(seconds=120)
 def test_the_stricter_task_wins_during_a_deployment(scene):
-    first = with_staff(scene, "first", trusted=["127.0.0.1"])
-    proxies = [first, with_staff(scene, "second", [first], trusted=["127.0.0.1"])]
+    first = with_staff(scene, "first", trusted=["127.0.0.2"])
+    proxies = [first, with_staff(scene, "second", [first], trusted=["127.0.0.2"])]
 
     def deployed(name, *options):
         task = option_task(scene, proxies, name, APP, options=options)
@@ -213,8 +214,9 @@ def test_the_stricter_task_wins_during_a_deployment(scene):
         return task
 
     def statuses():
-        return {tuple(proxy.client.get(APP, [("X-Forwarded-For", address), *ALICE]).status
-                      for address in ("192.0.2.1", "192.0.2.129", "198.51.100.1")) for proxy in proxies}
+        balancers = [Client(proxy.http_port, source="127.0.0.2") for proxy in proxies]
+        return {tuple(balancer.get(APP, [("X-Forwarded-For", address), *ALICE]).status
+                      for address in ("192.0.2.1", "192.0.2.129", "198.51.100.1")) for balancer in balancers}
     v1 = deployed("v1")
     intruders = Intruders([proxy.client for proxy in proxies], APP)
     v2 = deployed("v2", "auth=staff", "allow=192.0.2.0/24,127.0.0.1")
