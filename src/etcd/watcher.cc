@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ascii.h"
 #include "etcd/grpc_status.h"
 #include "etcd/key_table.h"
 #include "etcd/messages.h"
@@ -25,6 +26,8 @@ constexpr Duration kReadAfterLossSpread = 25s;
 // If keys were left out of a full table and space has since been freed, we reread all keys after about this time. The
 // delay lets one read follow many removals.
 constexpr Duration kReadForRoom = 10s;
+
+bool continues_word(char c) { return is_ascii_letter(c) || is_ascii_digit(c); }
 
 }  // namespace
 
@@ -56,8 +59,11 @@ struct Watcher::Impl {
   [[nodiscard]] bool is_ours(std::string_view key) const {
     return key.substr(0, options.prefix.size()) == options.prefix;
   }
+  [[nodiscard]] bool may_have_siblings() const { return options.ignores_siblings && !options.prefix.ends_with('/'); }
+  [[nodiscard]] bool is_of_sibling(std::string_view key) const;
 
-  void read(Instant now);
+  void read(Instant now) { read(now, options.prefix); }
+  void read(Instant now, const std::string& prefix);
   void read_page(Instant now);
   void on_page(Instant now, Bytes message);
   [[nodiscard]] bool take_page(RangeResponse& page);
@@ -102,6 +108,7 @@ struct Watcher::Impl {
   std::string next_key;
   ResponseHeader first;  // This is the first page's header. All later pages are read at its revision.
   std::size_t total = 0;
+  std::size_t siblings = 0;
   bool has_failed = false;
   // True if this read accepts one member's possibly stale copy, because a normal read failed and we have no data yet.
   bool is_old = false;
@@ -149,11 +156,19 @@ void Watcher::Impl::tell(std::string_view what, std::string_view why) {
   if (!why.empty()) trouble += ": " + std::string(why);
 }
 
-void Watcher::Impl::read(Instant now) {
+bool Watcher::Impl::is_of_sibling(std::string_view key) const {
+  const std::string_view name = name_of(key);
+  if (!may_have_siblings() || name.empty() || name.starts_with('/')) return false;
+  if (name.find('/') != std::string_view::npos) return true;
+  return continues_word(options.prefix.back()) && !continues_word(name.front());
+}
+
+void Watcher::Impl::read(Instant now, const std::string& prefix) {
+  range = PrefixRange(prefix);
   table.begin_reading();
   next_key = range.key;
   first = {};
-  total = 0;
+  total = siblings = 0;
   is_old = !has_read && !has_stale_copy && has_failed;
   read_page(now);
 }
@@ -184,7 +199,11 @@ bool Watcher::Impl::take_page(RangeResponse& page) {
   bool is_empty = true;
   for (KeyValue kv; page.kvs.next(kv); is_empty = false) {
     if (!is_ours(kv.key) || kv.key < next_key) return false;
-    table.read(name_of(kv.key), kv.value, kv.lease, {kv.create_revision, kv.mod_revision});
+    if (is_of_sibling(kv.key)) {
+      ++siblings;
+    } else {
+      table.read(name_of(kv.key), kv.value, kv.lease, {kv.create_revision, kv.mod_revision});
+    }
     next_key = kv.key;
     next_key += '\0';  // Appending NUL gives the smallest key that sorts after this key.
   }
@@ -200,9 +219,13 @@ void Watcher::Impl::on_page_end(Instant now, const CallEnd& end) {
 }
 
 void Watcher::Impl::on_page_refused(Instant now, const CallEnd& end) {
+  // A role that keeps out of the siblings covers only the folder.
+  if (end.code == Code::kPermissionDenied && may_have_siblings() && range.key == options.prefix) {
+    return read(now, options.prefix + "/");
+  }
   tell("cannot be read", end.text);
   if (end.code == Code::kPermissionDenied) {
-    trouble += "; grant etcd.user access: etcdctl role grant-permission ROLE read " + options.prefix + " --prefix";
+    trouble += "; grant etcd.user access: etcdctl role grant-permission ROLE read " + range.key + " --prefix";
     is_denied = true;
     is_current = false;
     if (options.denied_pause > Duration{}) return pause(now, rng.jittered(options.denied_pause));
@@ -218,7 +241,7 @@ void Watcher::Impl::on_page_refused(Instant now, const CallEnd& end) {
 }
 
 void Watcher::Impl::end_reading(Instant now) {
-  table.end_reading(total);
+  table.end_reading(total - std::min(total, siblings));
   is_denied = false;
   if (is_old) {
     has_stale_copy = true;
@@ -291,6 +314,7 @@ bool Watcher::Impl::take_events(WatchResponse& answer) {
     const KeyValue& kv = event.kv;
     if (!is_ours(kv.key) || kv.mod_revision <= 0) return false;
     last = kv.mod_revision;
+    if (is_of_sibling(kv.key)) continue;
     event.removed ? table.remove(name_of(kv.key))
                   : table.put(name_of(kv.key), kv.value, kv.create_revision == kv.mod_revision, kv.lease,
                               {kv.create_revision, kv.mod_revision});
@@ -360,6 +384,7 @@ bool Watcher::is_denied() const { return impl_->is_denied; }
 std::int64_t Watcher::revision() const { return impl_->next_revision - 1; }
 std::size_t Watcher::keys() const { return impl_->table.size(); }
 std::size_t Watcher::left_out() const { return impl_->table.left_out(); }
+std::size_t Watcher::siblings() const { return impl_->siblings; }
 std::string_view Watcher::trouble() const { return impl_->trouble; }
 
 void Watcher::on_message(Instant now, CallId call, Bytes message) {

@@ -31,6 +31,9 @@ class Watcher final : private CallHandler {
     // cheap: 20,000 keys took 20 ms on etcd 3.4.23.
     Duration read_again_every = 5min;
     Duration denied_pause{};  // This is the retry delay after "permission denied". Zero selects the default backoff.
+    // If true, the prefix "/shop" means the folder "/shop/" and keys such as "/shopweb-1", which older tasks and other
+    // programs write. The keys of siblings, such as "/shop2/web-1" and "/shop-adminweb-1", are ignored.
+    bool ignores_siblings = false;
   };
   Watcher(const Options& options, Calls& calls, Rng rng, Instant now);
   ~Watcher();
@@ -73,6 +76,8 @@ class Watcher final : private CallHandler {
   [[nodiscard]] std::size_t keys() const;
   /// Returns the number of keys in etcd that did not fit within the limits.
   [[nodiscard]] std::size_t left_out() const;
+  /// Returns the number of siblings' keys that the last full read has ignored.
+  [[nodiscard]] std::size_t siblings() const;
   /// Returns a human-readable reason why the copy may be stale, or an empty string if no problem is known.
   [[nodiscard]] std::string_view trouble() const;
 

@@ -6,31 +6,38 @@
 #include "app/cli/client/shoal_choice.h"
 #include "cli/client/member_views.h"
 #include "cli/control_text.h"
+#include "config/etcd_folder.h"
 
 namespace shoal::app {
 namespace {
 
 constexpr Duration kEtcdStatusWait = 2s;  // A shoal that hangs delays the command by this time.
 
-std::string folder_of_key(const std::string& key) { return key.substr(0, key.rfind('/') + 1); }
+/// Returns the folder that the etcd.prefix of the task called `name` stands for.
+std::string prefix_of_task(const std::string& key, const std::string& name) {
+  // The key ends with the name, unless the task has found it taken and has appended a suffix.
+  const std::size_t end = key.ends_with(name) ? key.size() - name.size() : key.rfind(name + "-");
+  return config::etcd_folder(key.substr(0, end));
+}
 
-/// Returns the shoal's etcd.prefix, or nullopt if the shoal is silent or does not use etcd.
+/// Returns the shoal's etcd.prefix with a final slash, or nullopt if the shoal is silent or does not use etcd.
 std::optional<std::string> etcd_prefix_of(Client& client) {
   const auto status = client.ask<admin::Status>(request::kStatus.within(kEtcdStatusWait));
   if (!status.ok()) return std::nullopt;
   const admin::Status& own = status.value();
-  if (own.sidecar && own.sidecar->etcd) return own.sidecar->etcd->prefix;
+  if (own.sidecar && own.sidecar->etcd) return config::etcd_folder(own.sidecar->etcd->prefix);
   if (!own.task || !own.task->etcd) return std::nullopt;
-  const std::string& key = own.task->etcd->key;
-  return key.ends_with(own.name) ? key.substr(0, key.size() - own.name.size()) : folder_of_key(key);
+  return prefix_of_task(own.task->etcd->key, own.name);
 }
 
 std::optional<std::string> etcd_prefix_of_cluster(Client& client) {
   const config::Etcd& settings = client.loaded.config.etcd;
-  return client.has_observer && !settings.endpoints.empty() ? settings.prefix : etcd_prefix_of(client);
+  if (client.has_observer && !settings.endpoints.empty()) return config::etcd_folder(settings.prefix);
+  return etcd_prefix_of(client);
 }
 
-bool is_task_of_cluster(const admin::TaskStatus& task, const std::string& prefix, const cli::ClusterSnapshot& cluster) {
+bool is_task_of_cluster(const admin::TaskStatus& task, const std::string& name, const std::string& prefix,
+                        const cli::ClusterSnapshot& cluster) {
   const std::optional<admin::EtcdKey>& key = task.etcd;
   if (!key) return false;
   bool has_list = false;
@@ -45,7 +52,7 @@ bool is_task_of_cluster(const admin::TaskStatus& task, const std::string& prefix
     }
   }
   // A task that is starting or drained has no key. A key that no sidecar lists is in another etcd.
-  return key->key.starts_with(prefix) && folder_of_key(key->key) == folder_of_key(prefix) &&
+  return prefix_of_task(key->key, name) == prefix &&
          !(has_list && key->registered && task.wish.empty() && task.drain.empty());
 }
 
@@ -83,7 +90,7 @@ void EtcdTasks::join(cli::ClusterSnapshot& cluster, const std::vector<std::strin
     if (std::none_of(kept.begin(), kept.end(), has_its_name)) kept.push_back(task);
   };
   for (const Task& task : tasks_) {
-    if (is_task_of_cluster(task.status, prefix_, cluster)) keep(task);
+    if (is_task_of_cluster(task.status, task.member.name, prefix_, cluster)) keep(task);
   }
   const cli::TaskTable table(cluster);
   std::vector<std::string> unknown = names;
@@ -126,7 +133,7 @@ bool is_in_etcd_cluster(Client& task, Client& member, const cli::ClusterSnapshot
   const auto status = task.ask<admin::Status>(request::kStatus.within(kEtcdStatusWait));
   if (!prefix || !status.ok()) return false;
   const std::optional<admin::TaskStatus>& own = status.value().task;
-  return own && is_task_of_cluster(*own, *prefix, cluster);
+  return own && is_task_of_cluster(*own, status.value().name, *prefix, cluster);
 }
 
 std::optional<Client> connect_to_steer(Client& client, std::string_view task, cli::Outcome& failure) {

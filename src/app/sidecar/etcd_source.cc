@@ -35,6 +35,7 @@ etcd::Watcher::Options watcher_options(const config::Config& config) {
   etcd::Watcher::Options options;
   options.prefix = config.etcd.prefix;
   options.keys_max = config.gossip.members_max;
+  options.ignores_siblings = true;
   return options;
 }
 
@@ -161,8 +162,10 @@ void EtcdSource::settle(Instant tell_from) {
     if (watcher_->has_read() && !std::exchange(has_told_, true)) {
       facts_.doubt(etcd::Outage::on_first_read(loop_.now()));
       facts_.settle(loop_.now());
-      log_.info("etcd read; its keys are followed",
-                {{"prefix", config_.etcd.prefix}, {"keys", watcher_->keys()}, {"reason", "watching the prefix"}});
+      log_.info("etcd read; its keys are followed", {{"prefix", config_.etcd.prefix},
+                                                     {"keys", watcher_->keys()},
+                                                     {"ignored", watcher_->siblings()},
+                                                     {"reason", "watching the prefix"}});
     }
   }
   facts_.end_moves([this](std::string_view node) { return core_->standing(node, announce::Generation()).in_rotation; });
@@ -227,6 +230,11 @@ etcd::Departures::Rotation EtcdSource::rotation_of(std::string_view node) const 
     if (core_->session(proxy).was_up()) return Rotation::kLeaving;
   }
   return Rotation::kUnseen;
+}
+
+std::string_view EtcdSource::key_of(std::string_view node) const {
+  const std::string_view key = facts_.key_of(node);
+  return key.substr(key.starts_with('/') && !config_.etcd.prefix.ends_with('/') ? 1 : 0);
 }
 
 std::int64_t EtcdSource::lease_of(const sidecar::TaskRecord& record) const {

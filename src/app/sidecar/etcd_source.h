@@ -73,8 +73,8 @@ class EtcdSource {
   [[nodiscard]] admin::EtcdStatus status(Instant now) const;
   /// Adds a problem report to `out` if the etcd watch is down.
   void add_blocker(admin::Blockers& out) const;
-  /// Returns the etcd key for this node name, or an empty string if there is none.
-  [[nodiscard]] std::string_view key_of(std::string_view node) const { return facts_.key_of(node); }
+  /// Returns the etcd key for this node name without the prefix's folder, or an empty string if there is none.
+  [[nodiscard]] std::string_view key_of(std::string_view node) const;
   /// Returns the tags from the node's key. They remain available for a while after the key is deleted. The core
   /// receives a KeyFact whenever they change.
   [[nodiscard]] const sidecar::KeyTags& tags_of(std::string_view node) const { return facts_.tags_of(node); }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "app/task/task_services.h"
+#include "config/etcd_folder.h"
 
 namespace shoal::app {
 
@@ -22,7 +23,7 @@ Result<void> EtcdKeys::open(ShareService& share_service) {
   if (!opened.ok()) return opened;
   rules_ = std::make_unique<EtcdRuleStore>(loop_, config_, *link_, share_service);
   for (const config::TaskBackend& backend : backends_) {
-    etcd::ServiceKey::Options options{.key = config_.etcd.prefix + config_.node.name,
+    etcd::ServiceKey::Options options{.key = config::etcd_folder(config_.etcd.prefix) + config_.node.name,
                                       .ttl = config_.etcd.ttl,
                                       .is_json = is_json(),
                                       .backend = FixedString<64>(backend.pool),

@@ -35,6 +35,22 @@ TEST_CASE("what stands there is read, and then followed") {
   CHECK(world.watcher.trouble().empty());
 }
 
+TEST_CASE("the keys of siblings are not reported, and take no room from the others") {
+  World world({.prefix = "/web", .keys_max = 3, .page_keys = 2, .ignores_siblings = true});
+  for (const char* key : {"/web-admin/a", "/web-adminb", "/web.eu", "/web/a", "/web2/a", "/webb"}) {
+    world.store.put(key, "1");
+  }
+  world.start();
+  CHECK(world.news() == "+/a +b");
+  CHECK(world.watcher.siblings() == 4);
+  world.store.put("/web_c", "1");
+  world.store.remove("/web2/a");
+  world.store.put("/web/-c/d", "1");
+  world.settle();
+  CHECK(world.news() == "+/-c/d");
+  CHECK(world.watcher.left_out() == 0);
+}
+
 TEST_CASE("nothing is told before the first whole reading, and what cannot be read is not gone") {
   World world;
   world.put("a", "1");
