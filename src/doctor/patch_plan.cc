@@ -276,6 +276,7 @@ std::vector<ConfigAdvice> PatchInputs::review(const PatchTarget& target) const {
   }
   target.hold_script.tell(use);
   use.wants_hints = true;
+  use.new_cookie_key = new_cookie_key;
   use.has_lua = target.has_lua;
   use.reads_config = !target.is_hidden_from_sidecar;
   use.socket = setup.socket;

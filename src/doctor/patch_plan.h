@@ -54,6 +54,7 @@ struct PatchInputs {
   std::optional<std::size_t> settings_file;
   std::vector<std::string> variables;  // These environment variables override the settings file, as `flags` do.
   std::vector<config::Given> flags;
+  std::string new_cookie_key = "SECRET";  // A backend that needs a `dynamic-cookie-key` gets this one.
 
   [[nodiscard]] config::Loaded load_settings() const;
   /// Returns the target's files as HAProxy would load them. In a template, each `# shoal: servers` marker is replaced

@@ -102,6 +102,10 @@ void Core::take_new_options(Instant now) {
   options.eject = new_options_->eject;
   options.adopt = new_options_->adopt;
   options.reconcile_interval = new_options_->reconcile_interval;
+  if (options.cookie_secret != new_options_->cookie_secret) {
+    options.cookie_secret = new_options_->cookie_secret;
+    for (HaproxyInstance& proxy : proxies_) proxy.on_new_cookie_secret();
+  }
   new_options_.reset();
   for (HaproxyInstance& proxy : proxies_) proxy.backend_options().on_settings_changed();
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {

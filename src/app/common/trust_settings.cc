@@ -293,9 +293,14 @@ Result<trust::RootSecrets> prepare_secrets(const config::Config& config) {
   } else if (!is_there(required_path(settings.dir))) {
     static_cast<void>(reactor::replace_file(required_path(settings.dir), "", kSecretFileMode));
   }
+  return load_or_make_secrets(settings);
+}
+
+Result<trust::RootSecrets> load_or_make_secrets(const config::Trust& settings) {
   trust::RootSecrets roots = given_secrets(settings);
   if (roots.empty()) {
     if (!is_there(secret_path(settings))) {
+      static_cast<void>(reactor::make_directories(settings.dir, 0700));
       wire::Digest secret{};
       reactor::fill_with_entropy(secret);
       const Result<void> saved =

@@ -61,6 +61,8 @@ void refuse_forgotten_requirement(config::Loaded& loaded);
 /// Returns the secrets that the settings give, which may be none.
 [[nodiscard]] trust::RootSecrets given_secrets(const config::Trust& settings);
 /// Returns a proxy's secrets. At its first start, this makes the secret if it is not given.
+[[nodiscard]] Result<trust::RootSecrets> load_or_make_secrets(const config::Trust& settings);
+/// Is like load_or_make_secrets(), and also records whether the proxy requires tokens.
 [[nodiscard]] Result<trust::RootSecrets> prepare_secrets(const config::Config& config);
 /// Writes the proxy's own keyring file if it needs one that it lacks, and then resets the keys in `history`.
 [[nodiscard]] Result<void> prepare_keyring(const config::Config& config, const trust::RootSecrets& roots,

@@ -1,6 +1,7 @@
 #include "app/doctor/patch_inputs.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <set>
 #include <utility>
@@ -10,12 +11,14 @@
 #include "app/cli/client/shoal_choice.h"
 #include "app/doctor/doctor_config.h"
 #include "app/inspect/config_check.h"
+#include "base/base64.h"
 #include "cli/command_line.h"
 #include "config/limits.h"
 #include "config/text.h"
 #include "doctor/config_findings.h"
 #include "haproxy/config/config_origin.h"
 #include "haproxy/config/config_template.h"
+#include "haproxy/cookie_key.h"
 #include "haproxy/words.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/input_file.h"
@@ -78,6 +81,9 @@ class InputFinder {
   }
 
   Result<doctor::PatchInputs> find() {
+    std::array<std::uint8_t, haproxy::kCookieKeySize / 4 * 3> random{};
+    reactor::fill_with_entropy(random);
+    out_.new_cookie_key = base64_text(random);
     const std::vector<RunningSidecar> sidecars =
         command_.paths.empty() ? sidecars_at(client_, control_sockets_here(client_.host, out_.settings))
                                : std::vector<RunningSidecar>();

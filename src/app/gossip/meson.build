@@ -1,6 +1,7 @@
 # Builds the code that connects the serf gossip node to sockets and files.
 app_gossip_sources = files(
   'cluster_joiner.cc',
+  'cookie_secret.cc',
   'ecs_tags.cc',
   'exposure_watch.cc',
   'gossip_address.cc',

@@ -36,6 +36,10 @@ class Routing final : public RouteOwner {
   [[nodiscard]] Result<void> open();
   /// Call this before any of the methods below. REQUIRES: writer.follow(core) has been called.
   void start(const sidecar::Core& core, ConfigWriter& writer, RouteService::TellCore tell_core);
+  /// Call this after start(), and whenever the secret changes.
+  void set_cookie_secret(const std::string& secret) {
+    if (reloads_ != nullptr) reloads_->set_cookie_secret(secret);
+  }
   void handle_requests(admin::ApiDispatcher& api);
   [[nodiscard]] RouteService& route_service() { return *route_service_; }
   /// Returns null except in `shoal proxy`.

@@ -14,6 +14,7 @@
 #include "app/common/service_manager.h"
 #include "app/control/gossip_control.h"
 #include "app/control/rpc_server.h"
+#include "app/gossip/cookie_secret.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/haproxy/config_writer.h"
 #include "app/haproxy/connect_result.h"
@@ -187,9 +188,16 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     return config::kExitBadSettings;
   }
 
+  [[nodiscard]] sidecar::Options options_of_core() const {
+    sidecar::Options options = sidecar_options(config_, gossip_.advertise());
+    options.cookie_secret = cookie_secret_->text();
+    return options;
+  }
+
   void start() {
     const auto options = talk_options(config_, gossip_.advertise());
-    sidecar::Options core_options = sidecar_options(config_, gossip_.advertise());
+    cookie_secret_ = std::make_unique<CookieSecret>(config_);
+    sidecar::Options core_options = options_of_core();
     core_options.has_keys = etcd_ != nullptr;
     core_options.policy.allow_loopback_keys = etcd_ != nullptr && is_local(config_.etcd);
     sidecar_ = std::make_unique<sidecar::Sidecar>(core_options, options, rng_.fork(), loop_.now());
@@ -267,6 +275,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         if (core_->registry()[record].is_withheld) pool_file_.write_soon();
       }
     });
+    routing_->set_cookie_secret(cookie_secret_->text());
     routing_->route_service().set_revisions([this](std::string_view backend) {
       const share::VersionedRule* const rule = control_.shares().rules().find(backend);
       return rule == nullptr ? 0 : rule->version;
@@ -323,9 +332,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     control_.shares().on_settings_changed();
     if (!gossip_.started()) return;
     sidecar_->set_solicit_interval(config_.sidecar.solicit_interval);
-    tell_core([this](auto& core, Instant now, auto& out) {
-      core.change(now, sidecar_options(config_, gossip_.advertise()), out);
-    });
+    tell_core([this](auto& core, Instant now, auto& out) { core.change(now, options_of_core(), out); });
     shares_.on_settings_changed();
     // By which rules' tags they are known may have changed.
     const serf::Members& members = gossip_.members();
@@ -531,6 +538,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   void settle() {
     service_manager_.status(view_.take_line());
     if (!gossip_.started()) return;
+    if (cookie_secret_->follow(gossip_.node().keyring())) change_cookie_keys();
     if (etcd_ != nullptr) follow_etcd();
     if (tokens_ != nullptr) tokens_->poll();
     if (holders_ != nullptr && !gossip_.trust()->guard().options().reports_only) {
@@ -559,6 +567,11 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       ready_timer_.at(loop_.now() + kSettleAfterJoin);
     }
     if (cloudwatch_ != nullptr) cloudwatch_->poll();
+  }
+
+  void change_cookie_keys() {
+    tell_core([this](auto& core, Instant now, auto& out) { core.change(now, options_of_core(), out); });
+    if (routing_ != nullptr) routing_->set_cookie_secret(cookie_secret_->text());
   }
 
   [[nodiscard]] ColdStart::Etcd etcd_progress() const {
@@ -708,6 +721,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::HangUps lifelines_;
   std::unique_ptr<SilenceMonitor> silence_;    // From `start` on.
   std::unique_ptr<HangProbes> hangs_;          // From `start` on.
+  std::unique_ptr<CookieSecret> cookie_secret_;
   std::unique_ptr<FailureNotifier> failures_;  // From `start` until the end of the stop.
   std::optional<std::uint64_t> revocations_seen_;
   std::unique_ptr<sidecar::TokenHolders> holders_;   // From `start` on, if tokens are checked.

@@ -72,6 +72,7 @@ struct SidecarUse {
   bool reads_config = true;  // False if only `shoal doctor` can read haproxy.cfg, and the sidecar cannot.
   bool wants_hints = false;  // Only `shoal doctor FILE` and `--diff` ask for findings with `is_hint`.
   bool has_lua = true;
+  std::string new_cookie_key = "SECRET";  // A patch has a random key here, and a finding only this placeholder.
   // This is the path where the hold script is installed, or where a fix will create it.
   std::string hold_script = "/usr/share/shoal/hold.lua";
   bool has_hold_script = true;

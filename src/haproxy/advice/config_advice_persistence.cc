@@ -44,8 +44,7 @@ constexpr AdviceText kPersists = {Severity::kError, "the backend %0 has `option 
 constexpr AdviceText kAlwaysPersists = {Severity::kError, "`force-persist` applies to all clients of the backend %0",
                                         kReachesStoppingTask};
 
-/// Adds edits that make HAProxy derive each server's cookie value from its address. A missing `dynamic-cookie-key` gets
-/// the same key that the sidecar would set at run time.
+/// Adds edits that make HAProxy derive each server's cookie value from its address.
 void make_cookie_dynamic(Fix fix, const ConfigReview& review, const ReviewedBackend& backend,
                          const ConfigLine& cookie) {
   const ConfigSection& section = *backend.section;
@@ -57,7 +56,8 @@ void make_cookie_dynamic(Fix fix, const ConfigReview& review, const ReviewedBack
     section.has(cookie) ? fix.append(cookie, "dynamic") : fix.write(section, copy + "dynamic");
   }
   if (review.config.find(section, "dynamic-cookie-key") != nullptr) return;
-  fix.write(section, "dynamic-cookie-key shoal").note("choose another key if the workers' addresses are secret");
+  fix.write(section, "dynamic-cookie-key " + review.sidecar.new_cookie_key)
+      .note("give all HAProxies the same secret key, such as one from `shoal keygen`");
 }
 
 void review_cookie(ConfigReview& review, const ReviewedBackend& backend, const ConfigLine& cookie,

@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "haproxy/runtime/failure_table.h"
 #include "haproxy/backup_name.h"
+#include "haproxy/cookie_key.h"
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {
@@ -208,7 +209,8 @@ void put_command(ByteWriter& out, const Command& command) {
       if (command.backend.empty()) return out.fail();
       out.put("set dynamic-cookie-key backend ");
       out.put(command.backend.view());
-      return out.put(" shoal");  // The same everywhere and always: so is the cookie of a server's address.
+      out.put(" ");
+      return out.put(cookie_key(command.backend.view(), command.cookie_secret));
     case CommandKind::kSetState:
       out.put("set server ");
       put_server(out, command);

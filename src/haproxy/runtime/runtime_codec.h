@@ -127,6 +127,7 @@ struct Command {
   Endpoint address;                        // kAddServer, kSetAddress; REQUIRES: an address and a port.
   const ServerOptions* options = nullptr;  // kAddServer; borrowed until the answer has come.
   std::string_view default_options;        // kAddServer: a literal of at most 4 words, which `options` override.
+  std::string_view cookie_secret;          // kSetCookieKey; borrowed until the answer has come.
 };
 
 void put_decimal(ByteWriter& out, std::uint64_t value);

@@ -65,6 +65,7 @@ struct Options {
   haproxy::ServerOptions server_options;  // This is the setting haproxy.server_options.
   // These come from haproxy.backend.NAME.server_options, and replace `server_options` for their backends.
   std::vector<PoolOptions> pool_options;
+  std::string cookie_secret;  // This goes into the key of a backend that has a `cookie` without a key of its own.
   EjectOptions eject;
   Method method = Method::kAuto;
   std::vector<BackendMethod> backend_methods;

@@ -604,6 +604,7 @@ StepCommands HaproxyInstance::commands_for(const PlannedStep& planned) const {
       .speaks_http2 = server.speaks_http2,
       .speaks_tls = server.speaks_tls,
       .default_options = planned.step == Step::kAdd ? backends_.default_options(server.backend.view()) : "",
+      .cookie_secret = options_.cookie_secret,
   };
   return commands_of(planned, server, context);
 }

@@ -78,6 +78,10 @@ class HaproxyInstance final {
   [[nodiscard]] Instant next_deadline() const;
 
   [[nodiscard]] BackendOptions& backend_options() { return backends_.options(); }
+  void on_new_cookie_secret() {
+    backends_.repeat_cookie_tests();
+    next_read_at_ = {};
+  }
   [[nodiscard]] BackendMeter& meter() { return meter_; }
   [[nodiscard]] const BackendMeter& meter() const { return meter_; }
   [[nodiscard]] Rotation& rotation() { return rotation_; }

@@ -25,6 +25,7 @@ class StepWriter {
     command_.backend = server.backend;
     command_.server = context.name;
     command_.options = &context.server_options;
+    command_.cookie_secret = context.cookie_secret;
     phase_ = brings_in(planned.step) ? Phase::kAdd : Phase::kRemove;
     is_new_ = planned.step == Step::kAdd && slot_ == nullptr;
     has_check_ = context.may_check && (is_new_            ? context.server_options.has_check()

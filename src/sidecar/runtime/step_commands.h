@@ -46,6 +46,7 @@ struct StepContext {
   bool speaks_tls = false;
   // This HAProxy version needs these extra options to make an added server behave like a static server.
   std::string_view default_options = {};
+  std::string_view cookie_secret = {};  // The text must stay valid until HAProxy has replied.
 };
 
 /// Returns true if the server must start as down, until its health check passes. That applies if it was down in the

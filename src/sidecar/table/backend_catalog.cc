@@ -240,9 +240,10 @@ bool BackendCatalog::begin_cookie_test(std::uint32_t row) {
   const Server& server = table_[row];
   PoolFact* const fact = find_untested_cookie(server);
   if (fact == nullptr) return false;
-  if (!needs_cookie_key(server) || std::exchange(fact->was_given_key, true)) return true;
+  if (options_.dry_run || !needs_cookie_key(server) || std::exchange(fact->was_given_key, true)) return true;
   for (const auto kind : {haproxy::CommandKind::kSetCookieKey, haproxy::CommandKind::kEnableCookies}) {
-    static_cast<void>(session_.add({.kind = kind, .tag = row, .backend = server.backend}));
+    static_cast<void>(
+        session_.add({.kind = kind, .tag = row, .backend = server.backend, .cookie_secret = options_.cookie_secret}));
   }
   return true;
 }

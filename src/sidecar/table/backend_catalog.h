@@ -84,6 +84,10 @@ class BackendCatalog {
   /// dynamic-cookie-key, also queues the commands that set it, once.
   [[nodiscard]] bool begin_cookie_test(std::uint32_t row);
   void on_cookie_row(const Server& server, std::string_view reply, Reporter& report);
+  /// Makes begin_cookie_test() set the keys again.
+  void repeat_cookie_tests() {
+    for (PoolFact& fact : facts_) fact.is_tried = fact.was_given_key = false;
+  }
   [[nodiscard]] bool needs_cookie_key(const Server& server) const {
     return needs_cookie_key_[server.backend_number] || backend_options_.config(server.backend.view()).lacks_cookie_key;
   }

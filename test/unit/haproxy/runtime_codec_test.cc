@@ -78,7 +78,10 @@ TEST_CASE("Every command is one line of checked words") {
   weight.weight = 257;
   CHECK(line_of(weight) == "(nothing)");
   CHECK(line_of(command_for(CommandKind::kEnableCookies)) == "enable dynamic-cookie backend web\n");
-  CHECK(line_of(command_for(CommandKind::kSetCookieKey)) == "set dynamic-cookie-key backend web shoal\n");
+  Command set_key = command_for(CommandKind::kSetCookieKey);
+  set_key.cookie_secret = "s3cret";
+  CHECK(line_of(set_key).starts_with("set dynamic-cookie-key backend web "));
+  CHECK(line_of(set_key).ends_with("s3cret\n"));
   Command maxconn = command_for(CommandKind::kSetMaxconn);
   maxconn.maxconn = 5;
   CHECK(line_of(maxconn) == "set maxconn server web/shoal-a-1 5\n");

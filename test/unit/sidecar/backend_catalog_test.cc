@@ -70,4 +70,17 @@ TEST_CASE_FIXTURE(ConnectedParts, "A backend whose cookie has no value is given 
   CHECK(!backends.has_untested_cookies());
 }
 
+TEST_CASE_FIXTURE(ConnectedParts, "A dry run sets no key for cookies") {
+  haproxy.add_backend("shoal").cookie = "WHO";
+  read_backends();
+  const std::uint32_t row = add_serving(1);
+  backends.on_cookie_row(table[row], "# pxname,svname,cookie,\nshoal," + std::string(table[row].name.view()) + ",,\n",
+                         report);
+  REQUIRE(backends.needs_cookie_key(table[row]));
+  options.dry_run = true;
+  const std::size_t room = session.batch_room();
+  REQUIRE(backends.begin_cookie_test(row));
+  CHECK(session.batch_room() == room);
+}
+
 }  // namespace backend_catalog_test

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "app/gossip/cookie_secret.h"
 #include "app/proxy/haproxy/port_check.h"
 #include "config/exit_codes.h"
 #include "proxy/closed_backends.h"
@@ -33,9 +34,11 @@ Result<void> FirstStart::choose(const route::Routes& routes, const proxy::Inputs
   return {};
 }
 
-Result<void> FirstStart::write_template() const {
+Result<void> FirstStart::write_template() {
+  if (cookie_secret_.empty()) cookie_secret_ = CookieSecret(config_).text();
   proxy::ConfigOptions options = config_options(config_, inputs_);
   options.default_certificate = saved_default_certificate(files_);
+  options.cookie_secret = cookie_secret_;
   proxy::Backends backends = wanted_backends(config_, lines_, {});
   backends.insert(routed_.begin(), routed_.end());
   Result<void> saved = save_side_files(options);

@@ -19,7 +19,7 @@ class FirstStart {
   /// REQUIRES: this process has no reactor::Reaper.
   [[nodiscard]] Result<void> choose(const route::Routes& routes, const proxy::Inputs& inputs);
   /// Writes the template, and the error pages that it names.
-  [[nodiscard]] Result<void> write_template() const;
+  [[nodiscard]] Result<void> write_template();
   /// Call this if HAProxy has exited before it was up. Returns true if the template now has the last good lines,
   /// with those of their addresses out of service that cannot be bound.
   [[nodiscard]] bool fall_back();
@@ -34,6 +34,7 @@ class FirstStart {
   const proxy::Files files_;
   proxy::Backends routed_;
   proxy::Inputs inputs_;
+  std::string cookie_secret_;
   proxy::Lines lines_;
   std::optional<proxy::Lines> good_;
   std::optional<proxy::Lines> fallback_;

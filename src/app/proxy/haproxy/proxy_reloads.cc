@@ -104,6 +104,10 @@ void ProxyReloads::set_routes(const route::Routes& routes) {
                 !std::includes(written_backends_.begin(), written_backends_.end(), backends_.begin(), backends_.end());
 }
 
+void ProxyReloads::set_cookie_secret(const std::string& secret) {
+  if (!std::exchange(cookie_secret_, secret).empty()) request_reload();
+}
+
 void ProxyReloads::on_hangup() {
   is_reply_owed_ = is_signal_owed_ = true;
   trial_.on_hangup();
@@ -303,6 +307,7 @@ void ProxyReloads::write_template() {
   if (certificates_ != nullptr) written_default_ = certificates_->default_file();
   proxy::ConfigOptions options = config_options(config_, read_.inputs);
   options.default_certificate = written_default_;
+  options.cookie_secret = cookie_secret_;
   lost_files_.spell(options.files);
   const std::string text = proxy::config_template(options, trial_.for_template(), backends_);
   const bool must_restore = std::exchange(must_restore_, false);

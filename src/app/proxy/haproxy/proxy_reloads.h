@@ -40,6 +40,8 @@ class ProxyReloads {
   void set_routes(const route::Routes& routes);
   /// Reloads HAProxy if the default certificate has changed. Each later reload first restores the list's lost files.
   void set_certificates(std::shared_ptr<const certificates::CertificateList> list) { certificates_ = std::move(list); }
+  /// Call this before the first poll(). Each later call reloads HAProxy.
+  void set_cookie_secret(const std::string& secret);
   /// Handles SIGHUP: reads the users and error pages again, validates proxy.lines, and reloads HAProxy. Then signals
   /// the parent process, which supervises HAProxy, that it need not reload HAProxy itself.
   void on_hangup();
@@ -130,6 +132,7 @@ class ProxyReloads {
 
   Stage stage_ = Stage::kIdle;
   ReadInputs read_;
+  std::string cookie_secret_;
   proxy::Backends routed_;    // Holds the backends named by routes, or by settings other than proxy.lines.
   proxy::Backends backends_;  // Holds `routed_` plus the backends named in proxy.lines.
   // Holds the backends in the written template. An unneeded backend stays until the template is next written.

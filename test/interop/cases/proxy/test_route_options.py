@@ -1,10 +1,11 @@
 """Tests what each route option does to requests and responses. test_protection.py has `auth` and `allow`."""
+import base64
 import gzip
 import json
 import os
 import subprocess
 
-from rig import check, test, wait_until
+from rig import KEY, check, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import said
 from rig.proxy.client import Client, RoutedLoad, Websocket
@@ -145,6 +146,7 @@ def test_compress_applies_to_one_route_and_spares_streams(scene):
 
 @test(seconds=120)
 def test_sticky_keeps_a_client_across_proxies_and_reloads_and_only_on_its_route(scene):
+    scene.key = base64.b64encode(KEY).decode()
     first = Proxy(scene, "first")
     proxies = [first, Proxy(scene, "second", join=[first])]
     tasks = [option_task(scene, proxies, f"web-{n}", APP, "loose.test", options=[f"{APP} sticky=true"])

@@ -1,8 +1,9 @@
 """Tests sticky routes with the real socket.io, whose sessions break if a request reaches another instance."""
+import base64
 import collections
 import json
 
-from rig import PROGRAMS, check, test, wait_until
+from rig import KEY, PROGRAMS, check, test, wait_until
 from rig.platforms import tools
 from rig.proxy.proxy import Proxy, routed_task
 
@@ -17,6 +18,7 @@ class Chat:
     def __init__(self, scene, options):
         self._scene, self._options = scene, options
         self._env = {"NODE_PATH": f"{tools.folder_of('socketio')}/node_modules"}
+        scene.key = base64.b64encode(KEY).decode()
         first = Proxy(scene, "first")
         self.proxies = [first, Proxy(scene, "second", join=[first])]
         self.instances = [self.add_instance(name) for name in ("old-1", "old-2")]

@@ -18,7 +18,7 @@ RUNTIME_WHITELIST = re.compile(
     rf"|add server {_ITS_SERVER} ({_ADDRESS})( [a-z0-9.-]+)*"
     rf"|(enable|disable) (server|health) {_ITS_SERVER}"
     rf"|set server {_ITS_SERVER} (state (ready|drain|maint)|weight \d{{1,3}}%?|health (up|down|stopping))"
-    rf"|enable dynamic-cookie backend {_NAME}|set dynamic-cookie-key backend {_NAME} shoal"
+    rf"|enable dynamic-cookie backend {_NAME}|set dynamic-cookie-key backend {_NAME} [A-Za-z0-9+/]{{56}}"
     rf"|set maxconn server {_ITS_SERVER} \d+"
     rf"|del server {_ITS_SERVER}")
 
