@@ -335,6 +335,7 @@ class Loader {
       // gossip.advertise says what a task writes into etcd, too.
       const std::string_view key = value.setting->key;
       if (key == "gossip.public_needs_key") continue;  // A shoal.env may set it for every shoal of a host.
+      if (key.starts_with("gossip.key") && out_.config.role != Role::kTask) continue;  // Sticky cookies depend on it.
       if (is_changed(&value) && key.substr(0, 7) == "gossip." && &value != enabled && key != "gossip.advertise")
         warn(value, "has no effect: gossip.enabled is false");
     }

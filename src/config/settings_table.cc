@@ -317,7 +317,7 @@ constexpr Setting kWrittenRows[] = {
      .help = "etcd v3 endpoints; https:// for TLS.", .most = 16,
      .apply = &set_list<&read_etcd_endpoint, &Config::etcd, &Etcd::endpoints>},
     {.key = "etcd.prefix", .unit = "PREFIX", .fallback = "/services/backend/", .example = "\"/services/web/\"",
-     .help = "Key prefix for servers; a task appends its node name.",
+     .help = "Folder of the servers' keys; a task adds its node name.",
      .apply = &set_text<&check_etcd_prefix, &Config::etcd, &Etcd::prefix>},
     // A lease cannot be renewed while etcd changes its leader, which was measured at under 4 s, so the default is well
     // above that. The minimum is 2 s because etcd, with its default settings, grants no shorter lease.

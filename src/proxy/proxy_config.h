@@ -107,6 +107,8 @@ struct ConfigOptions {
   Inputs inputs{};
   std::uint64_t memory_bytes = 0;  // This is the budget from proxy.memory_limit, or zero.
   std::uint64_t processors = 1;    // HAProxy has a thread for each, unless the user's lines set `nbthread`.
+  // This goes into the keys of the sticky cookies. If it is empty, as in a copy for editing, no key is written.
+  std::string cookie_secret{};
 };
 
 /// A copy for editing has no budget, because it runs with a plain sidecar, which would not update the limits.

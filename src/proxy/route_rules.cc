@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "haproxy/advice/shipped_rules.h"
+#include "haproxy/cookie_key.h"
 #include "haproxy/runtime/failure_table.h"
 #include "proxy/answer_rules.h"
 #include "proxy/auth_rules.h"
@@ -173,7 +174,9 @@ void RouteRules::write_cookie(std::string_view backend, bool has_own_key) {
   constexpr std::uint64_t kNames = 100'000'000;
   const std::string name = std::string(kStickyCookiePrefix) + std::to_string(hash64(as_bytes(backend)) % kNames);
   out_.line({"cookie ", name, " insert nocache httponly dynamic"});
-  if (!has_own_key) out_.line({"dynamic-cookie-key ", name});
+  if (!has_own_key && !options_.cookie_secret.empty()) {
+    out_.line({"dynamic-cookie-key ", haproxy::cookie_key(backend, options_.cookie_secret)});
+  }
   out_.line({"ignore-persist if !", has_option(route::kSticky), " || ", haproxy::kIsStale});
 }
 

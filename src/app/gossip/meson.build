@@ -2,6 +2,7 @@
 app_gossip_sources = files(
   'admission_driver.cc',
   'cluster_joiner.cc',
+  'cookie_secret.cc',
   'ecs_tags.cc',
   'gossip_address.cc',
   'gossip_driver.cc',
