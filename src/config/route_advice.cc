@@ -6,9 +6,7 @@
 
 #include "route/answers.h"
 #include "route/claims.h"
-#include "route/exposures.h"
 #include "route/foreign_placeholders.h"
-#include "route/inheritance.h"
 #include "route/redirect_loops.h"
 
 namespace shoal::config {
@@ -57,24 +55,7 @@ void add_answer_advice(const route::Routes& routes, const route::Routes::value_t
   }
 }
 
-/// `fixed` is `written` for the routes of proxy.routes, and empty for those of a task.
-void add_exposure_advice(const route::Routes& written, const route::Routes& fixed, Advice& out) {
-  route::Routes routes = written;
-  route::inherit_protection(fixed, {}, routes);
-  const auto is_exempt = [&written](const std::string& route) {
-    const auto found = written.find(route);
-    return found != written.end() && route::has_exemption(found->second.options);
-  };
-  for (const route::Exposure& one : route::exposures_in(routes, fixed, is_exempt)) {
-    // The tasks may add a protection or a prefix to strip, unless the settings have decided both.
-    if (!fixed.empty() && !(is_exempt(one.route) && routes.at(one.route).options.strips_prefix())) continue;
-    out.insert(route::about_route(
-        one.route, "exposes the protected pages of " + one.guarded + " as " + one.example + "; " + one.fix));
-  }
-}
-
-void advise_on_routes(const route::Routes& routes, const route::Routes& fixed, const route::Options& shared,
-                      std::string_view key, Loaded& loaded) {
+void advise_on_routes(const route::Routes& routes, const route::Options& shared, std::string_view key, Loaded& loaded) {
   if (const std::string looping = route::looping_route(routes); !looping.empty()) {
     return loaded.refuse(key, route::about_route(looping,
                                                  "redirects in a loop; change the target, add a route for it, or add "
@@ -82,7 +63,6 @@ void advise_on_routes(const route::Routes& routes, const route::Routes& fixed, c
   }
   Advice all;
   add_placeholder_advice(shared, all);
-  add_exposure_advice(routes, fixed, all);
   for (const route::Routes::value_type& row : routes) {
     add_placeholder_advice(row.second.options, all);
     add_answer_advice(routes, row, shared, all);
@@ -98,14 +78,14 @@ void advise_on_routes(const route::Routes& routes, const route::Routes& fixed, c
 }  // namespace
 
 void advise_on_options(const route::Routes& fixed, std::string_view key, Loaded& loaded) {
-  advise_on_routes(fixed, fixed, {}, key, loaded);
+  advise_on_routes(fixed, {}, key, loaded);
 }
 
 void advise_on_options(const route::Declaration& declaration, std::string_view key, Loaded& loaded) {
   const route::Claims claims = route::claims_of(declaration);
   route::Routes routes;
   for (const auto& [route, options] : claims.routes) routes.emplace(route, route::Target{{}, options});
-  advise_on_routes(routes, {}, claims.shared, key, loaded);
+  advise_on_routes(routes, claims.shared, key, loaded);
 }
 
 }  // namespace shoal::config

@@ -7,7 +7,9 @@
 
 #include "base/words.h"
 #include "route/claims.h"
+#include "route/inheritance.h"
 #include "route/option_values.h"
+#include "route/same_pages.h"
 
 namespace shoal::route {
 namespace {
@@ -55,6 +57,13 @@ class NumberedRoutes {
     declaration_.options.put(stored_name(option, number), values.empty() ? Values{std::string(kOff)} : values);
   }
 
+  /// Adds a route, and makes it strip either its whole path or nothing.
+  void add(const std::string& route, bool strips) {
+    const std::string name = stored_name(kStripPrefix, number_for(route));
+    if (path_of(route).size() <= 1 || strips == declaration_.options.strips_prefix()) return;
+    declaration_.options.put(name, {std::string(strips ? "true" : kOff)});
+  }
+
   [[nodiscard]] const std::vector<std::string>& routes() const { return routes_; }
   [[nodiscard]] const Declaration& declaration() const { return declaration_; }
 
@@ -94,6 +103,30 @@ std::vector<std::string> routes_to_protect(const NumberedRoutes& before, const N
   return routes;
 }
 
+/// Returns the new routes of `wanted` that have a protection of their own, if the routes that the task already serves
+/// lead to the same pages (same_pages.h).
+std::vector<ClaimedRoute> new_guards(const NumberedRoutes& before, const Declaration& wanted) {
+  const Claims claims = claims_of(wanted);
+  Routes stated;
+  for (const auto& [route, options] : claims.routes) stated.emplace(route, target_for(route, {}, options));
+  Routes inherited = stated;
+  inherit_protection({}, {}, stated, inherited);
+  Routes in_force = inherited;
+  protect_same_pages({}, {}, stated, in_force);
+  const bool guards_served_route = std::any_of(in_force.begin(), in_force.end(), [&](const auto& row) {
+    const auto was = inherited.find(row.first);
+    return (was == inherited.end() || was->second.options != row.second.options) &&
+           !before.numbers_above(row.first).empty();
+  });
+  std::vector<ClaimedRoute> out;
+  for (const ClaimedRoute& claimed : claims.routes) {
+    // A route that strips only a part of its path cannot be declared without the route above it.
+    const bool is_new = before.numbers_above(claimed.route).empty() && !claimed.options.is_on(kStripOnly);
+    if (guards_served_route && is_new && has_own_protection(claimed, claims)) out.push_back(claimed);
+  }
+  return out;
+}
+
 }  // namespace
 
 Declaration with_added_protection(const Declaration& serving, const Declaration& wanted) {
@@ -101,13 +134,17 @@ Declaration with_added_protection(const Declaration& serving, const Declaration&
   const NumberedRoutes before(serving);
   const NumberedRoutes after(wanted);
   std::vector<std::string> routes = routes_to_protect(before, after);
+  NumberedRoutes out(serving);
+  for (const auto& [route, options] : new_guards(before, wanted)) {
+    out.add(route, options.strips_prefix());
+    routes.push_back(route);
+  }
   // Protect a.com before a.com/admin, because the narrower route inherits the protection of the wider one.
   std::stable_sort(routes.begin(), routes.end(), [](const std::string& one, const std::string& other) {
     return std::pair(path_of(one).size(), !one.starts_with('*')) <
            std::pair(path_of(other).size(), !other.starts_with('*'));
   });
   routes.emplace(routes.begin());  // The empty route stands for the options that all routes share.
-  NumberedRoutes out(serving);
   for (const OptionSpec& option : option_table()) {
     if (!option.protects || option.stricter == nullptr) continue;
     for (const std::string& route : routes) {

@@ -39,32 +39,6 @@ std::vector<RouteRef> routes_at(const Routes& routes, const std::string& place) 
   return out;
 }
 
-bool needs_only(const std::vector<std::string>& headers, std::string_view route) {
-  const std::vector<std::string> needed = headers_of(route);
-  return std::all_of(needed.begin(), needed.end(), [&headers](const std::string& header) {
-    return std::find(headers.begin(), headers.end(), header) != headers.end();
-  });
-}
-
-/// Returns the backend's routes that match all requests of `route`, best match first. That route need not exist.
-std::vector<RouteRef> routes_covering(const Routes& routes, std::string_view route, std::string_view backend) {
-  const std::vector<std::string> headers = headers_of(route);
-  std::vector<RouteRef> out;
-  for (const std::string& place : places_covering(route)) {
-    for (const RouteRef row : routes_at(routes, place)) {
-      const bool is_served = row->second.backend == backend && !row->second.options.is_on(kRedirectTo);
-      if (is_served && needs_only(headers, row->first)) out.push_back(row);
-    }
-  }
-  return out;
-}
-
-Options only(std::string_view name, const Options& options) {
-  Options out;
-  out.put(name, options.values_of(name));
-  return out;
-}
-
 /// Returns true if `wider` matches all requests of `route`. REQUIRES: both match one request, and `route` ranks first.
 bool covers_all_of(std::string_view wider, std::string_view route) {
   return path_of(wider).size() <= path_of(route).size() && (is_exact(route) || !is_exact(wider)) &&
@@ -75,7 +49,7 @@ bool covers_all_of(std::string_view wider, std::string_view route) {
 /// if a host only repeats the value of its wildcard, and the wildcard demands something else on a narrower path. `rows`
 /// are the routes that match a request and have a value, best match first.
 std::size_t deciding_row(const std::vector<RouteRef>& rows, std::size_t first, std::string_view name) {
-  const auto value_of = [name](RouteRef row) { return only(name, row->second.options); };
+  const auto value_of = [name](RouteRef row) { return only_option(name, row->second.options); };
   auto at = rows.begin() + static_cast<std::ptrdiff_t>(first);
   while (true) {
     const std::string& route = (*at)->first;
@@ -101,8 +75,8 @@ bool states_protection(const Options& options) {
 
 class Inheritance {
  public:
-  Inheritance(const Routes& fixed, const DemandIndexes& demands, Routes& routes)
-      : fixed_(fixed), demands_(demands), stated_(routes), routes_(routes) {}
+  Inheritance(const Routes& fixed, const DemandIndexes& demands, const Routes& stated, Routes& routes)
+      : fixed_(fixed), demands_(demands), stated_(stated), routes_(routes) {}
 
   void apply(const std::set<std::string>& protected_backends) {
     for (auto& [route, target] : routes_) {
@@ -146,7 +120,7 @@ class Inheritance {
 
   /// Returns the protection for the requests that `route` describes, if they go to `backend`. The route need not exist.
   [[nodiscard]] Options protection_of(std::string_view route, const std::string& backend) const {
-    const std::vector<RouteRef> matches = routes_covering(stated_, route, backend);
+    const std::vector<RouteRef> matches = backend_routes_covering(stated_, route, backend);
     Options out;
     for (const RouteRef row : matches) {
       if (row->second.options.has_unknown_protection()) out.tighten(row->second.options.protection());
@@ -165,14 +139,14 @@ class Inheritance {
       rows.push_back(row);
       if (is_fixed(row->first, name)) settings.push_back(row);
     }
-    if (!settings.empty()) out.tighten(only(name, settings[deciding_row(settings, 0, name)]->second.options));
+    if (!settings.empty()) out.tighten(only_option(name, settings[deciding_row(settings, 0, name)]->second.options));
     std::set<std::size_t> applying = {0};
     for (std::size_t i = 0; i < rows.size(); ++i) {
       if (!applying.contains(i)) continue;
       const auto& [route, target] = *rows[i];
       const std::size_t deciding = deciding_row(rows, i, name);
       applying.insert(deciding);
-      if (deciding == i) out.tighten(only(name, target.options));
+      if (deciding == i) out.tighten(only_option(name, target.options));
       // During a deployment, another task may have the same route without a value, and so rely on a wider route's.
       const auto demands = demands_.find(target.backend);
       if (demands == demands_.end() || is_fixed(route, name)) continue;
@@ -229,50 +203,26 @@ class Inheritance {
   /// there. The copies of the others keep them from losing their requests to that copy. Returns false if the copies
   /// would rank differently than the originals.
   bool copy_routes_to(const std::string& place) {
-    std::vector<RouteRef> takers;
-    std::set<std::string_view> places_with_headers;
-    for (const std::string& wider : places_covering(place)) {
-      if (host_of(wider) != host_of(place)) break;
-      for (const RouteRef row : routes_at(routes_, wider)) {
-        takers.push_back(row);
-        if (row->first != wider) places_with_headers.insert(without_headers(row->first));
-      }
-      if (routes_.contains(wider)) break;
-    }
+    const RouteRefs takers = routes_taking(routes_, place);
     bool is_needed = false;
-    std::vector<std::pair<RouteRef, Routes::value_type>> copies;
+    Routes copies;
     for (const RouteRef taker : takers) {
       const std::string route = place + std::string(header_conditions(taker->first));
-      const RouteRef original = original_of(taker->first);
-      Target copy = copy_of(*original, route);
+      const std::string& original = taker->second.original;
+      Target copy = copy_of(*stated_.find(original.empty() ? taker->first : original), route);
       is_needed = is_needed || copy.options.protection() != taker->second.options.protection();
-      copies.emplace_back(original, Routes::value_type(route, std::move(copy)));
+      copies.emplace(route, std::move(copy));
     }
     if (!is_needed) return true;
-    if (places_with_headers.size() > 1) return false;
-    for (const auto& [original, copy] : copies) {
-      if (routes_.insert(copy).second) originals_.emplace(copy.first, original);
-    }
+    if (!can_be_copied(takers)) return false;
+    routes_.merge(copies);
     return true;
-  }
-
-  [[nodiscard]] RouteRef original_of(const std::string& route) const {
-    const auto copied = originals_.find(route);
-    return copied != originals_.end() ? copied->second : &*stated_.find(route);
   }
 
   /// Returns a target for `route` that treats requests as the wider `original` does, except for their protection.
   [[nodiscard]] Target copy_of(const Routes::value_type& original, std::string_view route) const {
-    Target out = original.second;
+    Target out = narrowed_copy(original, route);
     if (out.options.is_on(kRedirectTo)) return out;
-    if (out.options.strips_prefix() && !out.options.is_on(kStripOnly)) {
-      out.options.put(kStripOnly, {std::string(path_of(original.first)) + "/"});
-    }
-    out.options.put(kAddSlash, {});
-    if (std::string redirect = out.options.value_of(kRedirect); redirect.ends_with("/*")) {
-      redirect.insert(redirect.size() - 2, path_of(route).substr(path_of(original.first).size()));
-      out.options.put(kRedirect, {redirect});
-    }
     // The wildcard's value for this path may take the place of the original's.
     const Options protection = protection_of(route, out.backend);
     for (const OptionSpec& option : option_table()) {
@@ -284,25 +234,85 @@ class Inheritance {
 
   const Routes& fixed_;
   const DemandIndexes& demands_;
-  const Routes stated_;  // These are the routes before they have inherited anything.
+  const Routes& stated_;  // These are the routes before they have inherited anything.
   Routes& routes_;
-  std::map<std::string, RouteRef> originals_;  // Maps each copy to its route in stated_.
-  std::size_t room_ = kRoutesMax;              // This many more paths may be examined for copies.
+  std::size_t room_ = kRoutesMax;  // This many more paths may be examined for copies.
 };
 
 }  // namespace
 
-void inherit_protection(const Routes& fixed, const DemandIndexes& demands, Routes& routes) {
+void inherit_protection(const Routes& fixed, const DemandIndexes& demands, const Routes& stated, Routes& routes) {
   std::set<std::string> backends;
   for (const auto& [route, target] : routes) {
     if (target.options.is_protected()) backends.insert(target.backend);
   }
-  if (!backends.empty()) Inheritance(fixed, demands, routes).apply(backends);
+  Inheritance(fixed, demands, stated, routes).apply(backends);
+}
+
+bool needs_only(const std::vector<std::string>& headers, std::string_view route) {
+  const std::vector<std::string> needed = headers_of(route);
+  return std::all_of(needed.begin(), needed.end(), [&headers](const std::string& header) {
+    return std::find(headers.begin(), headers.end(), header) != headers.end();
+  });
+}
+
+RouteRefs backend_routes_covering(const Routes& routes, std::string_view route, std::string_view backend) {
+  const std::vector<std::string> headers = headers_of(route);
+  RouteRefs out;
+  for (const std::string& place : places_covering(route)) {
+    for (const RouteRef row : routes_at(routes, place)) {
+      const bool is_served = row->second.backend == backend && !row->second.options.is_on(kRedirectTo);
+      if (is_served && needs_only(headers, row->first)) out.push_back(row);
+    }
+  }
+  return out;
+}
+
+Options only_option(std::string_view name, const Options& options) {
+  Options out;
+  out.put(name, options.values_of(name));
+  return out;
+}
+
+RouteRefs routes_taking(const Routes& routes, std::string_view place) {
+  RouteRefs out;
+  std::set<std::string_view> conditions;
+  for (const std::string& wider : places_covering(place)) {
+    if (host_of(wider) != host_of(place)) break;
+    for (const RouteRef row : routes_at(routes, wider)) {
+      if (conditions.insert(header_conditions(row->first)).second) out.push_back(row);
+    }
+    if (routes.contains(wider)) break;
+  }
+  return out;
+}
+
+bool can_be_copied(const RouteRefs& takers) {
+  std::set<std::string_view> places_with_headers;
+  for (const RouteRef row : takers) {
+    if (!header_conditions(row->first).empty()) places_with_headers.insert(without_headers(row->first));
+  }
+  return places_with_headers.size() <= 1;
+}
+
+Target narrowed_copy(const Routes::value_type& original, std::string_view route) {
+  Target out = original.second;
+  if (out.original.empty() && route != original.first) out.original = original.first;
+  if (out.options.is_on(kRedirectTo)) return out;
+  if (out.options.strips_prefix() && !out.options.is_on(kStripOnly)) {
+    out.options.put(kStripOnly, {std::string(path_of(original.first)) + "/"});
+  }
+  out.options.put(kAddSlash, {});
+  if (std::string redirect = out.options.value_of(kRedirect); redirect.ends_with("/*")) {
+    redirect.insert(redirect.size() - 2, path_of(route).substr(path_of(original.first).size()));
+    out.options.put(kRedirect, {redirect});
+  }
+  return out;
 }
 
 const Routes::value_type* demanding_setting(const Routes& fixed, std::string_view route, std::string_view backend,
                                             std::string_view option) {
-  for (const RouteRef row : routes_covering(fixed, route, backend)) {
+  for (const RouteRef row : backend_routes_covering(fixed, route, backend)) {
     if (!row->second.options.values_of(option).empty()) return row->second.options.is_on(option) ? row : nullptr;
   }
   return nullptr;

@@ -12,6 +12,7 @@
 // A route can also take only a part of a protected route's requests, as a.example.com does of *.example.com/admin. It
 // then gets a copy for that part, a.example.com/admin, which has the protection. A host with a value of its own keeps
 // that value there, unless it only repeats the value of *.example.com, as it does if the whole service has one.
+// same_pages.h then adds the protection that other routes have for the same pages.
 #pragma once
 
 #include <string>
@@ -20,12 +21,24 @@
 
 #include "route/demand_index.h"
 #include "route/route.h"
+#include "route/variant_order.h"
 
 namespace shoal::route {
 
-/// Tightens the options of `routes`, in which "off" is still a value, and adds the copies. `fixed` are the routes as
-/// the settings have them.
-void inherit_protection(const Routes& fixed, const DemandIndexes& demands, Routes& routes);
+/// Tightens the options of `routes`, in which "off" is still a value, and adds the copies. `routes` begin as a copy of
+/// `stated`. `fixed` are the routes as the settings have them.
+void inherit_protection(const Routes& fixed, const DemandIndexes& demands, const Routes& stated, Routes& routes);
+/// Returns true if a request with these headers meets the route's conditions on headers.
+[[nodiscard]] bool needs_only(const std::vector<std::string>& headers, std::string_view route);
+/// Returns the backend's routes that match all requests of `route`, best match first. That route need not exist.
+[[nodiscard]] RouteRefs backend_routes_covering(const Routes& routes, std::string_view route, std::string_view backend);
+[[nodiscard]] Options only_option(std::string_view name, const Options& options);
+/// Returns the routes of the same host that get the requests for `place`, depending on their headers.
+[[nodiscard]] RouteRefs routes_taking(const Routes& routes, std::string_view place);
+/// Returns false if copies of these routes for one path would rank differently than the routes do.
+[[nodiscard]] bool can_be_copied(const RouteRefs& takers);
+/// Returns a target for `route` that treats its requests as the wider `original` does.
+[[nodiscard]] Target narrowed_copy(const Routes::value_type& original, std::string_view route);
 /// Returns the route in `fixed` whose value for the protecting `option` applies to `route` whatever its tasks say, or
 /// null if there is none.
 [[nodiscard]] const Routes::value_type* demanding_setting(const Routes& fixed, std::string_view route,

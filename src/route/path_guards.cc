@@ -28,6 +28,11 @@ std::string canonical_key(std::string_view route) {
   return std::string(host_of(route)).append(canonical_path(path_of(route))).append(is_exact(route) ? "/?" : "/");
 }
 
+/// Returns true if even a path of small letters and single slashes may be another spelling of the route's path.
+bool is_odd_route(std::string_view route) {
+  return is_exact(route) || canonical_path(path_of(route)) != path_of(route);
+}
+
 }  // namespace
 
 std::string canonical_path(std::string_view path) {
@@ -62,8 +67,7 @@ PathGuards::PathGuards(const Routes& routes) : routes_(routes) {
   for (const auto& [route, target] : routes) {
     const std::string id = protection_id(target.options);
     has_protection = has_protection || !id.empty();
-    const bool is_odd = !id.empty() && (is_exact(route) || canonical_path(path_of(route)) != path_of(route));
-    own[host_of(route)].add({id, false, is_odd});
+    own[host_of(route)].add({id, false, !id.empty() && is_odd_route(route)});
     if (!id.empty()) by_backend_[target.backend].add({id});
   }
   if (!has_protection) return;
@@ -91,18 +95,24 @@ std::string PathGuards::check_of(std::string_view route, const Target& target) c
     return found != all.end() && (found->second.has_several_protections || found->second.protection != id);
   };
   // Whatever the host, ".." can lead from this route's path to the protected paths of the same worker.
-  const bool is_confined = !path_of(route).empty() && differs(by_backend_, target.backend);
+  const bool is_confined = !target.ceded.empty() || (!path_of(route).empty() && differs(by_backend_, target.backend));
   if (!is_confined && !differs(by_host_, host_of(route))) return {};
   const auto near = by_host_.find(host_of(route));
-  std::string out = near != by_host_.end() && near->second.needs_every_path_checked ? "always:" : "odd:";
+  const bool checks_all = (near != by_host_.end() && near->second.needs_every_path_checked) ||
+                          std::any_of(target.ceded.begin(), target.ceded.end(), is_odd_route);
+  return (checks_all ? "always:" : "odd:") + host_and_length_of(route) + id + (is_confined ? ":confined" : ":");
+}
+
+std::string PathGuards::host_and_length_of(std::string_view route) const {
   // The key of an exact route is one character longer. Its protection does not apply to a route that precedes it.
   const std::size_t length = canonical_key(route).size() + (precedes_exact_route(routes_, route) ? 1 : 0);
-  out.append(host_of(route)).append(":" + std::to_string(length) + ":").append(id);
-  return out.append(is_confined ? ":confined" : ":");
+  return std::string(host_of(route)).append(":" + std::to_string(length) + ":");
 }
 
 void PathGuards::add_entries(MapEntries& out) const {
   for (const auto& [route, target] : routes_) {
+    for (const std::string& place : target.ceded)
+      out[":ceded:" + host_and_length_of(route) + canonical_key(place)] = "1";
     const std::string id = protection_id(target.options);
     if (id.empty()) continue;
     out[":protected:" + std::string(host_of(route)) + "/"] = "1";

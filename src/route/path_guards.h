@@ -7,6 +7,9 @@
 // PathGuards finds the routes that could be misused in this way. For a request that takes such a route with an unusual
 // path, proxy/routes.lua works out the path's canonical form. It refuses the request if that form belongs to a route
 // with another protection, or if the path has a ".." segment.
+//
+// The route www.example.com may lead to the same worker, while another service has www.example.com/admin. No request
+// for that path then reaches the worker, but one for //admin does. The script refuses those too (Target::ceded).
 #pragma once
 
 #include <map>
@@ -33,7 +36,8 @@ class PathGuards {
   /// is that of the route's canonical key. CONFINED is "confined" if ".." is refused even on a host without protected
   /// routes.
   [[nodiscard]] std::string check_of(std::string_view route, const Target& target) const;
-  /// Adds the entries ":protected:HOST/ 1" and ":path:HOST/CANONICAL-PATH/ LENGTH:PROTECTION" for each protected route.
+  /// Adds the entries ":protected:HOST/ 1" and ":path:HOST/CANONICAL-PATH/ LENGTH:PROTECTION" for each protected route,
+  /// and ":ceded:HOST:LENGTH:HOST/CANONICAL-PATH/ 1" for each path that a route has ceded.
   void add_entries(MapEntries& out) const;
 
  private:
@@ -46,6 +50,8 @@ class PathGuards {
 
     void add(const Neighbourhood& other);
   };
+
+  [[nodiscard]] std::string host_and_length_of(std::string_view route) const;
 
   const Routes& routes_;
   std::map<std::string_view, Neighbourhood> by_host_;     // Holds only hosts that have a protected route nearby.

@@ -29,7 +29,7 @@
 //                          option `other_auth`.
 //   :request_header:…&     This has the option with that value in the form of header_edits.h. There is a like key for
 //                          response_header. If the key is missing, routes.lua applies the option.
-//   :path:…, :protected:…  See path_guards.h.
+//   :path:…, :protected:…  See path_guards.h, also for :ceded:….
 //   :plain/                Some route has the option plain_http.
 #pragma once
 

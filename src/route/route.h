@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -45,6 +46,10 @@ struct Target {
   // Router::in_force() sets this to the Unix time of the claim if the sponsor does not name the route
   // (variant_order.h).
   std::int64_t unnamed_since_ms = 0;
+  // Router::in_force() sets these two. `original` names the route of which this one is a copy with another protection.
+  // `ceded` has the protected paths below this route that other routes take (path_guards.h), each with its host.
+  std::string original{};
+  std::set<std::string> ceded{};
   friend bool operator==(const Target&, const Target&) = default;
 };
 using Routes = std::map<std::string, Target, std::less<>>;

@@ -6,6 +6,7 @@
 #include "route/answers.h"
 #include "route/inheritance.h"
 #include "route/option_values.h"
+#include "route/same_pages.h"
 #include "route/variant_order.h"
 
 namespace shoal::route {
@@ -563,7 +564,7 @@ Router::Objection Router::objection_to_removal(std::string_view route) const {
   const Entry* const entry = table_.find(route);
   if (entry == nullptr || entry->is_removed() || is_maintenance_key(route)) {
     if (in_force().contains(route))
-      return needed("serves a wildcard route's protection or ACME's challenges, and ends with the route above it");
+      return needed("serves another route's protection or ACME's challenges, and ends with the route above it");
     return {about_route(route, "does not exist; `shoal routes` lists all")};
   }
   const auto claims =
@@ -585,8 +586,10 @@ Router::Objection Router::objection_to_removal(std::string_view route) const {
 
 std::string Router::heir_of(std::string_view route, const Entry& entry, std::int64_t since_ms) const {
   if (!entry.target.options.is_protected()) return {};
-  const Routes before = in_force();
-  for (const auto& [other, target] : in_force_without(route)) {
+  // A task whose reload has given up a protected route has declared that its other routes do not need that protection.
+  const bool protects_same_pages = !given_up_.contains(std::string(route));
+  const Routes before = in_force_without({}, protects_same_pages);
+  for (const auto& [other, target] : in_force_without(route, protects_same_pages)) {
     const auto was = before.find(other);
     if (was == before.end() || (tasks_of(target.backend) == 0 && !rules_.fixed.contains(other))) continue;
     if (const Entry* const own = table_.find(other); own != nullptr && own->since_ms < since_ms) continue;
@@ -645,9 +648,9 @@ Options Router::options_in_force(const std::string& route, const Target& target,
   return options;
 }
 
-Routes Router::in_force() const { return in_force_without({}); }
+Routes Router::in_force() const { return in_force_without({}, true); }
 
-Routes Router::in_force_without(std::string_view removed) const {
+Routes Router::in_force_without(std::string_view removed, bool protects_same_pages) const {
   DemandIndexes demands = demands_.indexes();
   Routes out;
   std::map<std::string_view, StrippedPaths> stripped;
@@ -668,7 +671,11 @@ Routes Router::in_force_without(std::string_view removed) const {
   }
   undo_revoked(out, demands);
   if (rules_.applies_options) spare_challenges(out);
-  inherit_protection(rules_.fixed, demands, out);
+  if (std::any_of(out.begin(), out.end(), [](const auto& row) { return row.second.options.is_protected(); })) {
+    const Routes stated = out;
+    inherit_protection(rules_.fixed, demands, stated, out);
+    if (protects_same_pages) protect_same_pages(rules_.fixed, demands, stated, out);
+  }
   close_revoked(out);
   for (auto& [route, target] : out) {
     if (target.options.pairs().empty()) continue;

@@ -306,7 +306,7 @@ class Router {
   /// Counts a change if the task, which joins or leaves its backend, may decide what a route in the settings strips.
   void note_stripping(const Task& task);
   [[nodiscard]] StrippedPaths stripped_paths_of(std::string_view backend) const;
-  [[nodiscard]] Routes in_force_without(std::string_view removed) const;
+  [[nodiscard]] Routes in_force_without(std::string_view removed, bool protects_same_pages) const;
   /// Returns a route in use that would lose a protection if `route` were removed, or an empty string. Routes that
   /// are older than `since_ms` do not count.
   [[nodiscard]] std::string heir_of(std::string_view route, const Entry& entry, std::int64_t since_ms = 0) const;

@@ -47,6 +47,8 @@ bool is_path_ambiguous(std::string_view host_and_path, std::string_view taken, c
   if (lacks_canonical_form(host_and_path.substr(host.size())))
     return check.ends_with(":confined") || has_protected_route(host, routes);
   const std::string path = route::canonical_path(host_and_path.substr(host.size()));
+  const auto is_ceded = [&path](const std::string& place) { return closeness(place, path) > 0; };
+  if (std::any_of(own->second.ceded.begin(), own->second.ceded.end(), is_ceded)) return true;
   const std::string protection = route::protection_id(own->second.options);
   for (const std::string& wider : route::hosts_covering(host)) {
     const bool is_own_host = wider == route::host_of(taken);

@@ -52,6 +52,10 @@ std::string backend_options_of(const RouteRow& row) {
 
 bool is_protected(const RouteRow& row) { return row.option(route::kAuth) || row.option(route::kAllow); }
 
+bool has_exemption(const route::Options& options) {
+  return options.value_of(route::kAuth) == route::kOff || options.value_of(route::kAllow) == route::kOff;
+}
+
 bool reaches_tasks(const RouteRow& row) {
   return !row.option(route::kRedirectTo) &&
          (row.ignores_options || !(row.option(route::kRedirect) || row.option(route::kRespond)));
@@ -104,11 +108,9 @@ void shorten_findings(std::size_t first, std::vector<admin::Finding>& out) {
 /// WildcardLimits finds the paths on which a host's route loses the max_body of a wildcard route of its backend.
 class WildcardLimits {
  public:
-  WildcardLimits(route::Routes in_force, const route::Router& router) : written_(std::move(in_force)) {
+  explicit WildcardLimits(route::Routes in_force) : written_(std::move(in_force)) {
     // The copies that protect a wildcard's paths have the limit of their original, so the original is reported.
-    std::erase_if(written_, [&router](const auto& row) {
-      return !is_written_with(router, row.first, row.second.backend, [](const route::Options&) { return true; });
-    });
+    std::erase_if(written_, [](const auto& row) { return !row.second.original.empty(); });
     for (const auto& row : written_) {
       if (row.first.starts_with('*') && row.second.options.is_on(route::kMaxBody))
         limited_[row.second.backend].insert(row);
@@ -128,16 +130,6 @@ class WildcardLimits {
   route::Routes written_;
   std::map<std::string, route::Routes> limited_;  // The key is the backend.
 };
-
-void add_exposure_findings(const route::Routes& routes, const route::Router& router, std::vector<admin::Finding>& out) {
-  const std::size_t first = out.size();
-  for (const route::Exposure& one : exposures_of(routes, router)) {
-    out.push_back({one.route, "the route leads to the same tasks as " + one.guarded + ", without its protection",
-                   "clients may reach the protected pages as " + one.example, one.fix, admin::kWarning,
-                   routes.at(one.route).backend});
-  }
-  shorten_findings(first, out);
-}
 
 /// Returns true if some of the names are lists of users, and no user is in all of those.
 bool has_no_common_user(std::string_view names, const config::AuthSchemes& schemes) {
@@ -218,21 +210,13 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
   add_maintenance_findings(all, out);
 }
 
-std::vector<route::Exposure> exposures_of(const route::Routes& routes, const route::Router& router) {
-  return route::exposures_in(routes, router.rules().fixed, [&](const std::string& route) {
-    return is_written_with(router, route, routes.at(route).backend, route::has_exemption);
-  });
-}
-
 void add_bypass_findings(const admin::RouteList& all, const route::Router& router, std::vector<admin::Finding>& out) {
-  route::Routes routes = router.in_force();
-  add_exposure_findings(routes, router, out);
   const WiderRoutes wider_routes(all);
   const RouteGroup open(all, [&](const RouteRow& row) {
     const RouteRow* const wider = is_protected(row) ? nullptr : wider_routes.of(row);
     return wider != nullptr && is_protected(*wider) && wider->backend != row.backend &&
            route::host_of(wider->route) == route::host_of(row.route) &&
-           !is_written_with(router, row.route, row.backend, route::has_exemption);
+           !is_written_with(router, row.route, row.backend, has_exemption);
   });
   if (const RouteRow* const row = open.first()) {
     out.push_back(open.finding(
@@ -242,7 +226,7 @@ void add_bypass_findings(const admin::RouteList& all, const route::Router& route
   const auto lifts_limit = [](const route::Options& options) {
     return options.value_of(route::kMaxBody) == route::kOff;
   };
-  const WildcardLimits wildcard_limits(std::move(routes), router);
+  const WildcardLimits wildcard_limits(router.in_force());
   const auto limited_route_of = [&](const RouteRow& row) {
     const RouteRow* const wider = wider_routes.of(row);
     const bool has_limit = wider != nullptr && wider->option(route::kMaxBody) && wider->backend == row.backend;

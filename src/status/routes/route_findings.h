@@ -9,7 +9,6 @@
 #include "admin/findings.h"
 #include "admin/route_list.h"
 #include "config/config.h"
-#include "route/exposures.h"
 #include "route/router.h"
 
 namespace shoal::status {
@@ -20,8 +19,6 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
                         std::vector<admin::Finding>& out);
 /// Reports the tasks' routes whose auth=off or allow=off is overruled by a wider route in the settings.
 void add_exemption_findings(const route::Router& router, std::vector<admin::Finding>& out);
-/// Returns the exposures among `routes`, which are or were in force in `router`.
-[[nodiscard]] std::vector<route::Exposure> exposures_of(const route::Routes& routes, const route::Router& router);
 /// Reports the routes that lead around another route's protection or max_body.
 void add_bypass_findings(const admin::RouteList& all, const route::Router& router, std::vector<admin::Finding>& out);
 /// Reports a loop of redirects between several services. A loop within one service's routes is refused at its start.

@@ -136,7 +136,8 @@ admin::RouteList RouteReport::list(const route::Routes& fixed,
     }
     if (!wanted.contains(route)) state = admin::RouteState::kRemoving;
     out.routes.push_back({route, target.backend, target.options.strips_prefix(),
-                          fixed.contains(route) ? "settings" : "tasks", state, tasks});
+                          fixed.contains(target.original.empty() ? route : target.original) ? "settings" : "tasks",
+                          state, tasks});
     describe_options(target.options, router.rules(), out.routes.back());
   }
   return out;

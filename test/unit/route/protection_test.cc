@@ -2,11 +2,13 @@
 #include <doctest/doctest.h>
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "base/rng.h"
 #include "route/path_guards.h"
 #include "route/proxy_map.h"
+#include "route/route_map.h"
 #include "route/router.h"
 #include "support/texts.h"
 
@@ -35,6 +37,14 @@ struct Proxy {
   }
   [[nodiscard]] std::string options_of(const std::string& route) const {
     return router.in_force().at(route).options.text();
+  }
+  /// Returns the protection that a request without special headers has to pass.
+  [[nodiscard]] std::string protection_at(const std::string& url) const {
+    const Routes routes = router.in_force();
+    for (const std::string& route : routes_matching(url)) {
+      if (routes.contains(route)) return routes.at(route).options.protection().text();
+    }
+    return "no route";
   }
   [[nodiscard]] MapEntries map() const { return proxy_map_entries(router.in_force()); }
   [[nodiscard]] std::string file() const { return map_file_text(map(), router.table(), router.demands()); }
@@ -231,12 +241,13 @@ TEST_CASE_FIXTURE(Proxy, "A route inherits from a route with headers only if it 
 }
 
 TEST_CASE_FIXTURE(Proxy, "A host's route is copied to the paths that its wildcard protects or exempts") {
-  claim(1, "a.w.com b.w.com *.w.com/m *.w.com/m/off", "1.timeout=1s 2.auth=b 3.auth=a 4.auth=off");
+  claim(1, "a.w.com *.w.com/m *.w.com/m/off", "1.timeout=1s 2.auth=a 3.auth=off");
   CHECK(options_of("a.w.com") == "timeout=1s");
   CHECK(options_of("a.w.com/m") == "auth=a timeout=1s");
   CHECK(options_of("a.w.com/m/off") == "timeout=1s");
-  CHECK_FALSE(router.in_force().contains("b.w.com/m"));
-  CHECK(contains(router.remove_route(now_ms, "a.w.com/m"), "wildcard"));
+  claim(2, "b.w.com *.w.com/m *.w.com/m/off", "1.auth=b 2.auth=a 3.auth=off");
+  CHECK((options_of("b.w.com/m") == "auth=a,b" && options_of("b.w.com/m/off") == "auth=b"));
+  CHECK(contains(router.remove_route(now_ms, "a.w.com/m"), "ends with the route above it"));
 }
 
 TEST_CASE_FIXTURE(Proxy, "A host is protected as a whole if copies would change where its requests go") {
@@ -286,6 +297,152 @@ TEST_CASE_FIXTURE(Proxy, "The number of copies is limited, and no host is left o
   for (const auto& [route, target] : routes) {
     CHECK((target.options.is_protected() || routes.at(route + "/p7").options.is_protected()));
   }
+}
+
+TEST_CASE_FIXTURE(Proxy, "A page has its protection on every host and under every prefix, also after a restart") {
+  set_fixed({{"fixed.com", {"web"}}});
+  claim(1, "a.com a.com/m a.com/m/open b.com *.w.com * c.com/v1 c.com/m/n d.com/x",
+        "2.allow=10.0.0.0/8 2.auth=a 3.auth=off 7." + std::string(kOwnStrip) + "=true");
+  for (int round = 0; round < 2; ++round, restart()) {
+    for (const std::string start : {"b.com", "x.w.com", "unknown.org", "c.com/v1", "fixed.com"}) {
+      CAPTURE(start);
+      CHECK(protection_at(start + "/m/x") == "allow=10.0.0.0/8 auth=a");
+      CHECK(protection_at(start + "/m/open") == "allow=10.0.0.0/8");
+      CHECK(protection_at(start + "/mm").empty());
+    }
+    CHECK((options_of("c.com/m/n") == "allow=10.0.0.0/8 auth=a" && options_of("d.com/x").empty()));
+    CHECK(destination_of("c.com/v1/m", router.in_force().at("c.com/v1/m")) == "web/v1");
+  }
+}
+
+TEST_CASE_FIXTURE(Proxy, "A route's own value decides for the page that it was written for") {
+  const auto with = [this](std::string_view pairs, const std::string& url) {
+    router = Router();
+    set_fixed({});
+    router.set_knowledge({true, true});
+    claim(1, "a.com a.com/m b.com", pairs);
+    return protection_at(url);
+  };
+  CHECK(with("1.auth=a", "b.com") == "auth=a");
+  CHECK(with("1.auth=a 2.auth=off", "b.com/m").empty());
+  CHECK(with("1.auth=a 3.auth=b", "b.com/m") == "auth=b");
+  CHECK(with("1.auth=a 3.allow=10.0.0.0/8", "a.com") == "auth=a");
+  CHECK(with("1.auth=a 3.allow=10.0.0.0/8", "b.com") == "allow=10.0.0.0/8");
+  CHECK(with("1.auth=a allow=10.0.0.0/8", "b.com") == "allow=10.0.0.0/8 auth=a");
+  CHECK(with("2.auth=a 3.allow=10.0.0.0/8", "b.com/m") == "allow=10.0.0.0/8 auth=a");
+  CHECK(with("2.allow=10.0.0.0/8 2.auth=a 3.auth=off", "b.com/m") == "allow=10.0.0.0/8");
+  CHECK(with("2.auth=a 3.auth=b", "b.com/m") == "auth=a,b");
+  CHECK(with("2.auth=a auth=b", "b.com/m") == "auth=a");
+  CHECK(with("2.auth=a auth=off", "b.com/m") == "auth=a");
+  CHECK(with("2.allow=0.0.0.0/0 allow=10.0.0.0/8", "b.com/m") == "allow=10.0.0.0/8");
+}
+
+TEST_CASE_FIXTURE(Proxy, "A protected page of a task adds to what the settings demand of a second host") {
+  set_fixed({{"b.com", {"web", Options(false, "auth=b")}}});
+  claim(1, "a.com a.com/m", "2.auth=a auth=b");
+  CHECK(protection_at("b.com/m") == "auth=a,b");
+}
+
+TEST_CASE_FIXTURE(Proxy, "An exemption of a second host holds only while all tasks have it") {
+  claim(1, "a.com/m b.com", "1.auth=a 2.auth=off");
+  CHECK(protection_at("b.com/m").empty());
+  claim(2, "a.com/m b.com", "1.auth=a");
+  CHECK(protection_at("b.com/m") == "auth=a");
+  stop(2);
+  CHECK(protection_at("b.com/m").empty());
+}
+
+TEST_CASE_FIXTURE(Proxy, "An exact page is protected under a prefix with and without a final slash") {
+  claim(1, "a.com/[exact] b.com/v1", "1.auth=a 2." + std::string(kOwnStrip) + "=true");
+  CHECK((protection_at("b.com/v1") == "auth=a" && protection_at("b.com/v1/") == "auth=a"));
+  CHECK(protection_at("b.com/v1/x").empty());
+}
+
+TEST_CASE_FIXTURE(Proxy, "A canary of a second host keeps its requests, and gets the protection of their pages") {
+  claim(1, "a.com/m b.com *.w.com", "1.auth=a");
+  claim(2, "b.com[h:1] x.w.com[h:1]", "", "canary");
+  for (const char* route : {"b.com/m[h:1]", "x.w.com/m[h:1]"}) {
+    CHECK((router.in_force().at(route).backend == "canary" && options_of(route) == "auth=a"));
+  }
+  CHECK(options_of("b.com[h:1]").empty());
+}
+
+TEST_CASE_FIXTURE(Proxy, "A copy takes no requests from another backend") {
+  claim(1, "a.com/x/m b.com", "1.auth=a");
+  claim(2, "b.com/x", "", "other");
+  CHECK((protection_at("b.com/x/m").empty() && !router.in_force().contains("b.com/x/m")));
+  CHECK(router.in_force().at("b.com").ceded == std::set<std::string>{"b.com/x/m"});
+}
+
+TEST_CASE_FIXTURE(Proxy, "A route cannot be removed while it protects the pages of a route in use") {
+  claim(1, "a.com b.com", "1.auth=a");
+  claim(2, "b.com", "");
+  stop(1);
+  CHECK(contains(router.remove_route(++now_ms, "a.com"), "protects b.com"));
+}
+
+TEST_CASE_FIXTURE(Proxy, "Many hosts keep their own protections, and none is left open at the limit of copies") {
+  Routes fixed;
+  for (int i = 0; i < 500; ++i) {
+    const std::string host = "h" + std::to_string(i) + ".com";
+    fixed[host] = {"web"};
+    fixed[host + "/m"] = {"web",
+                          Options(false, "allow=10.0." + std::to_string(i / 250) + "." + std::to_string(i % 250))};
+    if (i >= 200) continue;
+    fixed["many." + host] = {"many"};
+    fixed["a.com/p" + std::to_string(i)] = {"many", Options(false, "auth=a")};
+  }
+  set_fixed(fixed);
+  const Routes routes = router.in_force();
+  CHECK(routes.size() <= fixed.size() + kRoutesMax);
+  for (const auto& [route, target] : fixed) {
+    const bool is_protected = routes.at(route).options.is_protected();
+    CHECK((target.backend == "web" ? routes.at(route) == target
+                                   : is_protected || routes.at(route + "/p7").options.is_protected()));
+  }
+}
+
+TEST_CASE_FIXTURE(Proxy, "Whatever the routes, copies move no request, and an open route leads to no protected page") {
+  const std::vector<std::string> hosts = {"a.com", "b.com", "*.com", "*"};
+  const std::vector<std::string> paths = {"", "/m", "/n", "/m/n", "/n/m"};
+  // Returns the best match for the URL, and the backend and path at which the request arrives.
+  const auto follow = [](const Routes& routes, const std::string& url) -> std::pair<std::string, std::string> {
+    for (const std::string& route : routes_matching(url)) {
+      if (!routes.contains(route)) continue;
+      const Target& target = routes.at(route);
+      const std::size_t stripped = destination_of(route, target).size() - target.backend.size();
+      return {route, target.backend + std::string(path_of(url).substr(stripped))};
+    }
+    return {};
+  };
+  Rng rng(1);
+  int copies = 0;
+  for (int round = 0; round < 100; ++round) {
+    Routes fixed;
+    for (int i = 0; i < 6; ++i) {
+      const std::string route = hosts[rng.below(hosts.size())] + paths[rng.below(paths.size())];
+      const Options options(rng.below(3) == 0, rng.below(4) == 0 ? "auth=a" : "");
+      fixed[route] = target_for(route, rng.below(4) == 0 ? "other" : "web", options);
+    }
+    set_fixed(fixed);
+    const Routes routes = router.in_force();
+    copies += static_cast<int>(routes.size() - fixed.size());
+    std::set<std::string> protected_pages;
+    std::set<std::string> open_pages;
+    for (const std::string host : {"a.com", "b.com", "c.com", "d.org"}) {
+      for (std::size_t i = 0; i < paths.size() * paths.size(); ++i) {
+        const std::string url = host + paths[i / paths.size()] + paths[i % paths.size()];
+        const auto [route, page] = follow(routes, url);
+        const auto [written, written_page] = follow(fixed, url);
+        REQUIRE(page == written_page);
+        if (route.empty()) continue;
+        if (fixed.at(written).options.is_protected()) protected_pages.insert(page);
+        if (!routes.at(route).options.is_protected()) open_pages.insert(page);
+      }
+    }
+    for (const std::string& page : open_pages) REQUIRE_FALSE(protected_pages.contains(page));
+  }
+  CHECK(copies > 20);
 }
 
 TEST_CASE("A canonical path is what any web server might make of a path") {

@@ -149,6 +149,8 @@ TEST_CASE("An added protection brings none of the other changes along, and lifts
   CHECK(added(declared("a.com", "auth=a"), declared("a.com a.com/x", "auth=a 2.auth=b")) ==
         "a.com a.com/x | 2.auth=a,b auth=a");
   CHECK(added(declared("*.a.com"), declared("x.a.com", "1.auth=a")) == "*.a.com x.a.com | 2.auth=a");
+  CHECK(added(declared("a.com"), declared("a.com b.com/admin c.com", "2.auth=a")) == "a.com b.com/admin | 2.auth=a");
+  CHECK(added(declared("a.com"), declared("a.com b.com/admin", "1.auth=off 2.auth=a")) == "a.com | ");
   const Declaration full = declared("a.com " + std::string(230, 'b') + ".com " + std::string(230, 'c') + ".com");
   const Declaration wanted = declared("a.com a.com/admin", "2.auth=a");
   CHECK(with_added_protection(full, wanted) == wanted);

@@ -9,7 +9,6 @@
 #include "route/inheritance.h"
 #include "route/protection.h"
 #include "route/route_map.h"
-#include "status/routes/route_findings.h"
 #include "status/routes/route_lookup.h"
 #include "status/routes/stray_routes.h"
 
@@ -239,18 +238,6 @@ void RouteService::on_published() {
     if (wider != logged_routes_->end() && wider->second.backend == target.backend) {
       note_protection(route, target, wider->second.options);
     }
-  }
-  log_exposures();
-}
-
-void RouteService::log_exposures() {
-  const std::set<std::string> known = std::exchange(logged_exposures_, {});
-  std::size_t lines = 0;
-  for (const route::Exposure& one : status::exposures_of(*logged_routes_, router_)) {
-    logged_exposures_.insert(one.route);
-    if (known.contains(one.route) || ++lines > kRoutesLoggedMax) continue;
-    log_.warn("a route exposes the protected pages of another",
-              {{"route", one.route}, {"protected", one.guarded}, {"url", one.example}, {"fix", one.fix}});
   }
 }
 

@@ -5,7 +5,6 @@
 
 #include <functional>
 #include <memory>
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -80,7 +79,6 @@ class RouteService final : public sidecar::RouteJudge {
   [[nodiscard]] std::shared_ptr<const Publication> make_snapshot();
   void on_published();
   void note_protection(const std::string& route, const route::Target& before, const route::Options& after);
-  void log_exposures();
   void tick();
   [[nodiscard]] std::uint64_t published_changes() const;
   [[nodiscard]] const route::Routes& published_routes() const;
@@ -100,7 +98,6 @@ class RouteService final : public sidecar::RouteJudge {
   MixedBackendWatch mixed_;
   std::shared_ptr<const route::Routes> routes_;
   std::shared_ptr<const route::Routes> logged_routes_;
-  std::set<std::string> logged_exposures_;  // These routes expose protected pages, and the log has said so.
   Publisher publisher_;
   reactor::Timer timer_;
   std::uint64_t seen_changes_ = 0;

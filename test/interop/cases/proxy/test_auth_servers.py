@@ -26,7 +26,7 @@ def test_a_dead_authentication_server_is_named_until_it_is_back(scene):
                                               "api": f"forward http://127.0.0.1:{port}/check"}})
     server = serving(scene, proxy, "sso", backend="sso", listen=f"127.0.0.1:{port}")
     serving(scene, proxy, "web", "app.test", "api.test", "open.test",
-            options=["app.test auth=sso", "api.test auth=api"])
+            options=["app.test auth=sso", "api.test auth=api", "open.test auth=off"])
     hold_true(lambda: not server.requests(), 4, "a server that works is not probed")
     # One request that crashes the server does not make it a dead one.
     check(proxy.client.get("app.test", [("Cookie", "session=crash")]).status == 503, "the crash")

@@ -2,9 +2,8 @@
 import dataclasses
 import itertools
 import random
-import subprocess
 
-from rig import SEED, SHOAL, check, test, wait_until
+from rig import SEED, check, test, wait_until
 from rig.cli import doctor
 from rig.proxy.options import login, option_task, seen, serving, user_line
 from rig.proxy.proxy import Proxy
@@ -76,16 +75,9 @@ def test_a_new_host_is_compared_with_the_protection_that_its_wildcard_gave_it(sc
     routes, options = ["*.app.test", "*.app.test/admin"], ["*.app.test/admin auth=two"]
     serving(scene, proxy, "old", *routes, backend="web", options=options)
     serving(scene, proxy, "new", *routes, "same.app.test", "v.app.test", backend="web",
-            options=[*options, "v.app.test auth=one"])
+            options=[*options, "v.app.test auth=off"])
     proxy.log.wait_for('protection is loosened.*"v.app.test/admin".*"from":"auth=two"', 20)
     check(proxy.log.text().count("protection is loosened") == 1, "a host that keeps its protection is called loosened")
-
-
-@test(seconds=120)
-def test_doctor_counts_the_exposed_routes_that_it_does_not_list(scene):
-    proxy = with_lists(scene)
-    serving(scene, proxy, "web", APP, *(f"h{number}.test" for number in range(11)), options=[f"{APP} auth=one"])
-    doctor.wait_for(proxy, r"same tasks as app.test, .*\(and 3 more like it\)")
 
 
 @test(seconds=120)
@@ -98,76 +90,22 @@ def test_doctor_finds_a_host_that_loses_the_max_body_of_a_path_of_its_wildcard(s
 
 
 @test(seconds=120)
-def test_a_canary_that_has_got_the_protected_path_of_a_wildcard_is_no_exposure(scene):
+def test_a_canary_gets_the_protected_path_of_a_wildcard(scene):
     proxy = with_lists(scene)
     serving(scene, proxy, "web", "*.app.test", "*.app.test/admin", options=["*.app.test/admin auth=one"])
     serving(scene, proxy, "canary", "v.app.test", options=["match_header=X-Canary: 1"])
     check(proxy.client.get("v.app.test/admin", [("X-Canary", "1")]).status == 401, "the canary's path is open")
-    check(not warned_routes(proxy, "same tasks as"), doctor.of(proxy))
-
-
-@test()
-def test_doctor_finds_a_second_prefix_that_leads_to_a_protected_page(scene):
-    proxy = with_lists(scene)
-    serving(scene, proxy, "web", f"{APP}/wiki", f"{APP}/wiki/admin", f"{APP}/docs", strip_prefix=True,
-            options=[f"{APP}/wiki/admin auth=one"])
-    doctor.wait_for(proxy, "same tasks as app.test/wiki/admin.*add the route app.test/docs/admin ")
 
 
 @test(seconds=120)
-def test_doctor_finds_an_open_second_host_and_an_open_exact_route(scene):
+def test_doctor_finds_an_open_exact_route(scene):
     proxy = with_lists(scene)
-    serving(scene, proxy, "web", APP, "alias.test", "meant.test", "meant.test/upload",
-            options=[f"{APP} auth=one", "meant.test auth=off"])
     serving(scene, proxy, "shop", "shop.test/admin", options=["auth=one"])
     serving(scene, proxy, "page", "shop.test/admin[exact]")
     serving(scene, proxy, "login", "shop.test/admin/[exact]", options=["auth=off"])
-    proxy.client.expect({APP: 401, "alias.test": "web", "shop.test/admin": "page", "shop.test/admin/x": 401})
-    for pattern in r"^alias.test .*same tasks as app.test,", r"^shop.test/admin\[exact. .*from shop.test/admin,":
-        finding, _ = doctor.wait_for(proxy, pattern)
-        check("more like it" not in finding["seen"], f"a route that is open on purpose is counted: {finding}")
-
-
-def warned_routes(proxy, words):
-    return {finding["about"] for finding in doctor.of(proxy) if words in finding["seen"]}
-
-
-def config_check(shoal):
-    done = subprocess.run([SHOAL, "config", "check", "-c", shoal.config], capture_output=True, text=True, check=False)
-    return done.stdout + done.stderr
-
-
-def stripping_services(domain, is_mended):
-    """Returns the routes, options and strip_prefix of services whose last route exposes protected pages, unless
-    `is_mended` applies the fix that the warning names."""
-    a, b, c, e = (f"{name}.{domain}" for name in "abce")
-    services = [([f"{a}/api", f"{a}/health"], ["auth=one", f"{a}/health auth=off"], True),
-                ([b, f"{b}/pub"], ["auth=one", f"{b}/pub auth=off"], False),
-                ([f"{c}/api", f"{c}/v1"], [f"{c}/api auth=one"], True),
-                ([f"{e}/wiki", f"{e}/wiki/admin", f"{e}/wiki/up"], [f"{e}/wiki/admin auth=one"], True)]
-    for routes, options, strips in services:
-        own = ["strip_prefix=false", "auth=off"] if is_mended else [] if strips else ["strip_prefix=true"]
-        yield routes, list(dict.fromkeys(options + [f"{routes[-1]} {option}" for option in own])), strips
-
-
-@test(seconds=180)
-def test_a_stripped_route_that_exposes_protected_pages_is_reported_until_it_is_mended(scene):
-    proxy = with_lists(scene, routes=["d.test/wiki d strip auth=one", "d.test/wiki/health d strip auth=off",
-                                      "d.ok/wiki ok strip auth=one", "d.ok/wiki/health ok strip_prefix=false auth=off",
-                                      "all.ok/wiki ok strip allow=0.0.0.0/0,::/0"])
-    check(config_check(proxy).count("exposes the protected pages") == 1, config_check(proxy))
-    exposing = {"d.test/wiki/health"}
-    for domain in ("test", "ok"):
-        for n, (routes, options, strips) in enumerate(stripping_services(domain, domain == "ok")):
-            task = serving(scene, proxy, f"{domain}{n}", *routes, options=options, strip_prefix=strips)
-            for said in (config_check(task), task.log.text()):
-                check((f"{routes[-1]} exposes the protected pages" in said) == (domain == "test"), said)
-            path = seen(proxy.client, f"{routes[-1]}/admin")["target"]
-            check((path == "/admin") == (domain == "test"), f"{routes[-1]} gives the worker {path}")
-            exposing |= {routes[-1]} if domain == "test" else set()
-    check(warned_routes(proxy, "same tasks as") == exposing, doctor.of(proxy))
-    logged = [line for line in proxy.log.text().splitlines() if "a route exposes the protected pages" in line]
-    check(len(logged) == len(exposing) and all(route in "".join(logged) for route in exposing), logged)
+    proxy.client.expect({"shop.test/admin": "page", "shop.test/admin/x": 401})
+    finding, _ = doctor.wait_for(proxy, r"^shop.test/admin\[exact. .*from shop.test/admin,")
+    check("more like it" not in finding["seen"], f"a route that is open on purpose is counted: {finding}")
 
 
 @test(seconds=120)
@@ -206,7 +144,7 @@ def test_a_client_cannot_send_the_headers_of_the_authentication_server_on_any_ro
     proxy = Proxy(scene, more={"proxy.auth": {"sso": f"forward backend://sso/check headers={headers}"}})
     server = serving(scene, proxy, "sso", backend="sso")
     serving(scene, proxy, "web", APP, f"{APP}/api", "alias.test",
-            options=[f"{APP} auth=sso", f"{APP}/api auth=off", "alias.test compress=true"])
+            options=[f"{APP} auth=sso", f"{APP}/api auth=off", "alias.test auth=off"])
     serving(scene, proxy, "other", "other.test")
     serving(scene, proxy, "canary", f"{APP}/api", options=["match_header=X-Canary: 1"])
     forged = [(name, "boss") for name in ("X-User", "x_user", "X.User", "X-Users")]
@@ -262,21 +200,38 @@ def deciding_value(valued, members):
     return value if value in members and not covers(route, valued[0][0]) else valued[0][1]
 
 
-def model(routes, host, path, user, address):
-    """Returns the backend that gets a request, or None, and the status that the client gets."""
-    matching = sorted((route for route in routes if route.matches(host, path)),
-                      key=lambda route: (route.host.count("*"), -len(route.path), not route.is_exact))
-    if not matching:
-        return None, 404
-    backend = matching[0].backend
-    own = [route for route in matching if route.backend == backend]
+def matching(routes, host, path):
+    return sorted((route for route in routes if route.matches(host, path)),
+                  key=lambda route: (route.host.count("*"), -len(route.path), not route.is_exact))
+
+
+def inherited_values(own, option, members):
+    """Returns the values that a request has to pass by inheritance. `own` are its backend's matching routes."""
+    stated = [(route, route.settings.get(option) or route.task.get(option)) for route in own]
+    nearest = deciding_value([(route, value) for route, value in stated if value], members)
+    demanded = deciding_value([(route, value) for route, value in stated if option in route.settings], members)
+    return {nearest, demanded} - {"off"}
+
+
+def model(routes, hosts, host, path, user, address):
+    """Returns the backend that gets a request, or None, and the statuses that the client may get. There are several
+    only if the request's route has a value, and another of `hosts` has another one for the same page."""
+    if not matching(routes, host, path):
+        return None, {404}
+    backend = matching(routes, host, path)[0].backend
+    own = {one: [route for route in matching(routes, one, path) if route.backend == backend] for one in hosts}
+    statuses = set()
     for option, members, client, refusal in (("allow", RANGES, address, 403), ("auth", LISTS, user, 401)):
-        stated = [(route, route.settings.get(option) or route.task.get(option)) for route in own]
-        nearest = deciding_value([(route, value) for route, value in stated if value], members)
-        demanded = deciding_value([(route, value) for route, value in stated if option in route.settings], members)
-        if any(value != "off" and client not in members[value] for value in (nearest, demanded)):
-            return backend, refusal
-    return backend, 200
+        values = {one: inherited_values(own[one], option, members) for one in hosts}
+        admits = {one: all(client in members[value] for value in values[one]) for one in hosts}
+        if not any(route.settings or route.task for route in own[host]):
+            outcomes = {all(admits.values())}
+        else:
+            outcomes = {admits[host], *(admits[one] for one in hosts if values[one])}
+        statuses |= {refusal} if False in outcomes else set()
+        if True not in outcomes:
+            return backend, statuses
+    return backend, statuses | {200}
 
 
 def made_up_routes(rng, domain):
@@ -306,16 +261,17 @@ def test_who_gets_in_is_what_a_model_of_inheritance_says(scene):
 
     statuses = set()
     for domain, routes in worlds.items():
-        for label, path, user, address in itertools.product(
-                ("a", "b", "a.b"), ("/", "/m", "/m/z", "/m/n/z", "/mm", "/o"), (None, "alice", "bob", "carol"),
+        hosts = [f"{label}.{domain}" for label in ("a", "b", "a.b")]
+        for host, path, user, address in itertools.product(
+                hosts, ("/", "/m", "/m/z", "/m/n/z", "/mm", "/o"), (None, "alice", "bob", "carol"),
                 ("10.1.0.1", "10.2.0.1", "10.3.0.1")):
-            host = f"{label}.{domain}"
             headers = [("X-Forwarded-For", address), *(login(user, "secret") if user else [])]
-            backend, status = model(routes, host, path, user, address)
+            backend, wanted = model(routes, hosts, host, path, user, address)
             what = f"with the seed {SEED}, {user} at {address} asks for {host}{path} among {routes}"
             answer = proxy.client.get(host + path, headers)
-            check((answer.worker, answer.status) == (backend if status == 200 else None, status),
-                  f"{what}, and gets {answer.status} from {answer.worker} instead of {status} from {backend}")
+            status = answer.status
+            check(status in wanted and answer.worker == (backend if status == 200 else None),
+                  f"{what}, and gets {status} from {answer.worker} instead of {wanted} from {backend}")
             if status in (401, 403):
                 check(proxy.client.get(f"{host}/{path}", headers).worker != backend, f"{what}, and two slashes get in")
             statuses.add(status)

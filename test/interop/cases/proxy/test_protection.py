@@ -1,13 +1,11 @@
 """Tests the route options `auth` and `allow`, and that no request gets past them in any state of the proxy."""
 import concurrent.futures
-import itertools
 import os
 import signal
-import threading
-import time
 
 from rig import check, free_port, hold_true, test, wait_until
 from rig.cli import doctor
+from rig.proxy.intruders import Intruders
 from rig.proxy.options import QUICK_HASH, SLOW_HASH, login, option_task, raw_status, seen, serving, user_line
 from rig.proxy.proxy import Proxy
 
@@ -19,38 +17,6 @@ GOOD = [("Cookie", "session=good")]
 def with_staff(scene, name="proxy", join=(), **more):
     auth = {"staff": "basic " + user_line("alice", "p\u00e4ss: word")}
     return Proxy(scene, name, join, more={"proxy": more, "proxy.auth": auth})
-
-
-class Intruders:
-    """Sends requests without a password to the URLs until finish() is called, on new and on kept connections."""
-
-    def __init__(self, clients, *urls, threads=6):
-        self._stop, self.statuses = threading.Event(), set()
-        self._threads = [threading.Thread(target=self._run, args=(clients[n % len(clients)], urls, n >= threads / 2),
-                                          daemon=True) for n in range(threads)]
-        for thread in self._threads:
-            thread.start()
-
-    def _run(self, client, urls, keeps_connection):
-        connection, end = None, time.monotonic() + 170
-        for url in itertools.cycle(urls):
-            if self._stop.wait(0.003) or time.monotonic() > end:
-                return
-            try:
-                connection = (connection or client.connect(APP)) if keeps_connection else None
-                self.statuses.add(client.get(url, connection=connection).status)
-            except Exception:  # The proxy may be down, and a closed connection raises several kinds of errors.
-                connection = None
-
-    def finish(self, *protected_tasks):
-        """Stops, and checks that these tasks have received only requests with a password."""
-        wait_until(lambda: 401 in self.statuses, 20, "a request to be refused")
-        self._stop.set()
-        for thread in self._threads:
-            thread.join(40)
-        for task in protected_tasks:
-            leaked = [one for one in task.requests() if "authorization" not in one["headers"]]
-            check(not leaked, f"{task.name} has received {len(leaked)} requests without a password: {leaked[:2]}")
 
 
 def wait_served(proxy, url, worker):
@@ -134,12 +100,14 @@ def test_allow_knows_the_client_also_behind_trusted_balancers(scene):
 @test()
 def test_no_spelling_of_a_path_gets_around_its_protection(scene):
     proxy = with_staff(scene)
-    task = serving(scene, proxy, "web", APP, f"{APP}/admin", f"{APP}/admin/open", "closed.test", "closed.test/public",
+    closed = serving(scene, proxy, "closed", "closed.test", "closed.test/public",
+                     options=["closed.test auth=staff", "closed.test/public auth=off"])
+    task = serving(scene, proxy, "web", APP, f"{APP}/admin", f"{APP}/admin/open",
                    "odd.test", "odd.test/Caf%C3%A9", "odd.test/one[exact]", "*.wild.test/admin",
                    "a.wild.test/x", "*/up",
-                   options=[f"{route} auth=staff" for route in (f"{APP}/admin", "closed.test", "odd.test/Caf%C3%A9",
+                   options=[f"{route} auth=staff" for route in (f"{APP}/admin", "odd.test/Caf%C3%A9",
                                                                 "odd.test/one[exact]", "*.wild.test/admin")]
-                   + [f"{route} auth=off" for route in (f"{APP}/admin/open", "closed.test/public")])
+                   + [f"{APP}/admin/open auth=off"])
     serving(scene, proxy, "default")
     spellings = ["/admin", "/admin/x", "//admin", "/%61dmin", "/%2561dmin", "/%2525252561dmin", "/x/../admin",
                  "/./admin", "/x/%2e%2e/admin", "/x/.%2E%2fadmin", "/x%2f..%2fadmin", "/ADMIN", "/admin%2fx",
@@ -153,7 +121,8 @@ def test_no_spelling_of_a_path_gets_around_its_protection(scene):
     for host, path in cases:
         status = raw_status(proxy.client, f"GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n")
         check(status in (400, 401), f"{host} {path} gets {status}")
-    check(not task.requests(), f"the worker has received {task.requests()}")
+    received = task.requests() + closed.requests()
+    check(not received, f"the workers have received {received}")
     for url in (f"{APP}/", f"{APP}/Admins", f"{APP}/x/admin", f"{APP}//x", f"{APP}/a%2Fb?p=/../admin", f"{APP}/a..b/.x",
                 f"{APP}/admin/open/A%20b", "closed.test/public/X", "odd.test/one/more", "elsewhere.test/x/../y"):
         check(seen(proxy.client, url)["target"] == "/" + url.partition("/")[2], f"{url} is changed")
@@ -185,8 +154,8 @@ def test_the_protection_of_a_path_covers_leftover_routes_below_it(scene):
     old = serving(scene, proxy, "old", APP, f"{APP}/admin/api", "alias.test")
     serving(scene, proxy, "new", APP, f"{APP}/admin", options=[f"{APP}/admin auth=staff"])
     check(old.stop() == 0, "the task's exit code")
-    proxy.client.expect({APP: "new", f"{APP}/admin": 401, f"{APP}/admin/api/users": 401, "alias.test": "new"})
-    doctor.wait_for(proxy, "same tasks as app.test/admin, without.*add the route alias.test/admin")
+    proxy.client.expect({APP: "new", f"{APP}/admin": 401, f"{APP}/admin/api/users": 401, "alias.test": "new",
+                         "alias.test/admin": 401})
 
 
 @test()
