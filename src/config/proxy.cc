@@ -182,8 +182,6 @@ std::string read_routes(const Words& words, Service& out) {
   out.written_routes.clear();
   for (const std::string& word : words) {
     std::string parsed;
-    if (word == route::kAnyHost)
-      return "\"*\" is the default backend's; leave out the route and the backend to join that";
     if (const std::string wrong = route::parse_route(word, parsed); !wrong.empty())
       return in_quotes(word) + " " + wrong;
     if (std::find(out.routes.begin(), out.routes.end(), parsed) != out.routes.end()) continue;

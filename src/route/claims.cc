@@ -126,7 +126,6 @@ void add_redirect_status(Options& options) {
 std::string add_task_claims(std::string_view text, const Options& options, std::vector<ClaimedRoute>& out) {
   std::vector<ClaimedRoute> claimed;
   if (std::string wrong = add_claims(text, options, claimed); !wrong.empty()) return wrong;
-  if (claimed.front().route == kAnyHost) return "cannot be claimed; leave out the route";
   for (const ClaimedRoute& one : claimed) {
     // An entry of the route table must fit into one message to another proxy.
     if (one.route.size() + one.options.pairs().size() > kAnnouncedSizeMax)
@@ -148,7 +147,7 @@ std::string about_route(std::string_view route, std::string_view what) {
 
 std::string add_claims(std::string_view text, const Options& options, std::vector<ClaimedRoute>& out) {
   std::string route = with_conditions(text, options);
-  if (std::string wrong = route == kAnyHost ? "" : parse_route(std::string(route), route); !wrong.empty()) return wrong;
+  if (std::string wrong = parse_route(std::string(route), route); !wrong.empty()) return wrong;
   const std::string_view host = host_of(route);
   const Values sources = options.without_off().values_of(kRedirectFrom);
   if (!sources.empty() && host.starts_with('*')) return "has no single host to redirect to; leave out redirect_from";

@@ -116,6 +116,7 @@ std::string parse_header_change(std::string_view text, std::string& value) {
 std::string parse_redirect_host(std::string_view text, std::string& value) {
   std::string route;
   if (std::string wrong = parse_route(text, route); !wrong.empty()) return wrong;
+  if (route == kAnyHost) return "names no host; write it as www.example.com";
   if (route != host_of(route)) return "has a path; write the host alone, because a redirect keeps the path";
   value = route;
   return {};

@@ -137,7 +137,6 @@ std::string parse_route(std::string_view text, std::string& out) {
   route += path;
   if (conditions.is_exact) route.append(path.empty() || path != path_of(text) ? "/" : "").append(kExactMark);
   for (const std::string& header : conditions.headers) route += header;
-  if (route == kAnyHost) return "has neither a host nor a path; write app.example.com, or */PATH for any host";
   if (route.size() > kRouteSizeMax) return too_long();
   out = std::move(route);
   return {};
@@ -145,7 +144,7 @@ std::string parse_route(std::string_view text, std::string& out) {
 
 bool is_route(std::string_view text) {
   std::string parsed;
-  return text == kAnyHost || (parse_route(text, parsed).empty() && parsed == text);
+  return parse_route(text, parsed).empty() && parsed == text;
 }
 
 bool is_backend_name(std::string_view text) {

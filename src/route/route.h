@@ -31,7 +31,7 @@ inline constexpr std::size_t kRouteSizeMax = 255;
 inline constexpr std::size_t kAnnouncedSizeMax = 480;
 inline constexpr std::size_t kRoutesMax = 10'000;
 inline constexpr std::size_t kBackendsMax = 1'000;
-/// This route leads to the default backend. It matches every request that no other route matches.
+/// This is the default route. It matches every request that no other route matches.
 inline constexpr std::string_view kAnyHost = "*";
 inline constexpr std::string_view kExactMark = "[exact]";
 /// At most this many routes may differ only in their headers, because they share one entry in HAProxy's map.
@@ -71,9 +71,9 @@ struct Declaration {
 
 /// Parses a host name or a wildcard such as "*.example.com". `out` is in lower case and has no trailing dot.
 [[nodiscard]] std::string parse_host(std::string_view text, std::string& out);
-/// Parses a route into `out`, dropping any scheme. Only an exact route keeps a trailing slash. Rejects kAnyHost.
+/// Parses a route into `out`, dropping any scheme. Only an exact route keeps a trailing slash.
 [[nodiscard]] std::string parse_route(std::string_view text, std::string& out);
-/// Returns true if `text` is kAnyHost, or a route in the normalized form that parse_route() produces.
+/// Returns true if `text` is a route in the normalized form that parse_route() produces.
 [[nodiscard]] bool is_route(std::string_view text);
 [[nodiscard]] bool is_backend_name(std::string_view text);
 

@@ -162,6 +162,12 @@ bool Router::is_allowed(std::string_view route) const {
   return rules_.domains.empty() || is_under(host_of(route), rules_.domains);
 }
 
+bool Router::gives_default_route() const {
+  const Entry* const entry = table_.find(kAnyHost);
+  return rules_.domains.empty() || rules_.is_default_backend_named ||
+         (entry != nullptr && entry->target.backend == rules_.default_backend);
+}
+
 bool Router::is_claimed(std::string_view route, const Backend& backend) const {
   return std::any_of(backend.tasks.begin(), backend.tasks.end(),
                      [&](TaskId id) { return upholds(tasks_.find(id)->second, route); });
@@ -193,6 +199,13 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const Task& task, co
     const bool disagrees = !decides_stripping(fixed->second.options) && strips_differently(id, route, wanted);
     return disagrees ? barred(kStripPrefix) : Claim{Outcome::kHeld};
   }
+  if (task.declaration.routes.empty() && !gives_default_route()) {
+    if (!knowledge_.has_peers_routes) return {Outcome::kWaits};
+    return {Outcome::kRefused,
+            "the task has no route, and a proxy with proxy.domains gives it none; set --route to its host, or to '*' "
+            "for all unknown hosts"};
+  }
+  if (route == kAnyHost && !is_allowed(route)) return refused("needs `shoal proxy`");
   if (!rules_.applies_options && (needs_proxy(route) || wanted.options.is_on(kRedirectTo))) {
     return refused("needs `shoal proxy`, and a HAProxy with Lua");
   }
@@ -337,10 +350,8 @@ bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, c
   if (backend == backends_.end()) return false;
   const auto declares_them = [&](TaskId id) {
     const Claimant& claimant = tasks_.find(id)->second;
-    const auto is_same = [&](const ClaimedRoute& one) { return one.route == route && one.options.pairs() == pairs; };
-    const Claims& claims = claimant.claims;
-    const bool is_declared = route == kAnyHost ? claims.shared.pairs() == pairs
-                                               : std::any_of(claims.routes.begin(), claims.routes.end(), is_same);
+    const Options* const options = options_of(claimant.claims, route);
+    const bool is_declared = (options != nullptr ? *options : claimant.claims.shared).pairs() == pairs;
     const bool yields = claimant.task.is_canary && !asker.is_canary;
     return is_declared && !yields && claimant.task.role == Role::kChosen && grants(claimant.verdict, route);
   };
@@ -429,11 +440,13 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
   const Task& task = claimant.task;
   Grant out{{}, claimant.claims.route_fault};
   std::vector<ClaimedRoute> routes = claimant.claims.routes;
-  if (task.declaration.routes.empty() && task.backend == rules_.default_backend) {
+  const bool is_routed = table_.is_owner(task.backend) || fixed_backends_.contains(task.backend);
+  // If another route leads to the default backend, its tasks have their requests, and need not hear of a refusal.
+  const bool wants_default_route = !is_routed || gives_default_route() || rules_.fixed.contains(kAnyHost);
+  if (task.declaration.routes.empty() && task.backend == rules_.default_backend && wants_default_route) {
     routes.push_back({std::string(kAnyHost), claimant.claims.shared});
   }
   const auto target_of = [&task](const ClaimedRoute& one) { return sponsored_target(one, task); };
-  const bool is_routed = table_.is_owner(task.backend) || fixed_backends_.contains(task.backend);
   bool is_barred = false;
   for (const ClaimedRoute& claimed : routes) {
     const Claim claim = weigh(now_ms, id, task, claimed.route, target_of(claimed));

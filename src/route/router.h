@@ -53,13 +53,14 @@ class Router {
   struct Rules {
     std::vector<std::string> domains;  // Routes must be under these domains. An empty list allows any host.
     Routes fixed;                      // These routes come from the proxy's settings.
-    // If set, this backend's tasks claim the catch-all route (kAnyHost) when they declare no route.
+    // If set, this backend's tasks may get the default route (kAnyHost) when they declare no route.
     std::string default_backend;
     // Tasks may not join these backends, or any whose name begins with kReservedPrefix.
     std::set<std::string, std::less<>> reserved{};
     // This is true if haproxy.cfg has the rules for route options, and can match every kind of route (needs_proxy).
     bool applies_options = false;
     std::set<std::string, std::less<>> auth_names{};  // The proxy's settings define these values of the option auth.
+    bool is_default_backend_named = false;            // True if the operator has set haproxy.backend.
   };
   /// Maps a backend's name to its custom haproxy.cfg lines.
   using BackendLines = std::map<std::string, std::set<std::string>, std::less<>>;
@@ -265,6 +266,9 @@ class Router {
   };
 
   [[nodiscard]] bool is_allowed(std::string_view route) const;
+  /// Returns true if the default backend's tasks get the default route without asking for it. With proxy.domains, they
+  /// do so only if the operator has chosen that, or if their backend has the route already.
+  [[nodiscard]] bool gives_default_route() const;
   [[nodiscard]] bool knows_tasks_of(const Entry& entry) const {
     return knowledge_.has_all_tasks || entry.since_ms >= knowledge_.started_ms;
   }

@@ -50,7 +50,7 @@ bool Router::takes_back(const Claimant& claimant, std::string_view route, const 
   const auto earlier = std::find(former.begin(), former.end(), claimant.task.declaration);
   if (!claimant.had_its_options || earlier == former.end() || *earlier == former.back()) return false;
   const Claims tried = claims_of(former.back());
-  const Options* const options = route == kAnyHost ? &tried.shared : options_of(tried, route);
+  const Options* const options = former.back().routes.empty() ? &tried.shared : options_of(tried, route);
   return options != nullptr && options->pairs() == entry.target.options.pairs();
 }
 

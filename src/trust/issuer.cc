@@ -29,8 +29,7 @@ std::string fault_of_request(const admin::TokenRequest& request) {
   if (std::max(request.routes.size(), request.backends.size()) > kTokenRoutesMax) {
     return "a token can name at most " + std::to_string(kTokenRoutesMax) + " routes, and as many backends";
   }
-  const auto is_claimable = [](const std::string& text) { return route::is_route(text) && text != route::kAnyHost; };
-  if (!std::all_of(request.routes.begin(), request.routes.end(), is_claimable)) return "a route is not valid";
+  if (!std::all_of(request.routes.begin(), request.routes.end(), route::is_route)) return "a route is not valid";
   if (!std::all_of(request.backends.begin(), request.backends.end(), route::is_backend_name)) {
     return "a backend's name is not valid";
   }

@@ -48,7 +48,7 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   const std::vector<std::string>& words = invocation.operands;
   if (words.empty()) return options.removes ? "--remove needs a route; write shoal routes --remove HOST[/PATH]" : "";
   options.subject = words[0];
-  if (!options.removes || words[0] == route::kAnyHost) return {};
+  if (!options.removes) return {};
   const std::string wrong = route::parse_route(words[0], options.subject);
   return wrong.empty() ? wrong : config::in_quotes(words[0]) + " " + wrong;
 }

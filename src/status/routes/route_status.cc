@@ -104,7 +104,7 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
   if (!reload || has_backend(core, backend)) return;
   if (!reload->is_wanted) {
     return lacks_route(Reason::kFix, "no route leads to the backend `", backend,
-                       "`; give the task a --route, or leave out --backend to join the default one");
+                       "`; give the task a --route, which may be '*' for all unknown hosts");
   }
   if (reload->fault.empty()) return lacks_route(Reason::kNone, "HAProxy is being reloaded for its backend");
   lacks_route(Reason::kRetry, "HAProxy cannot be reloaded for its backend: ", reload->fault);

@@ -94,7 +94,7 @@ TEST_CASE("a route that could be misread is refused with the name of its flag") 
   CHECK(with_route("a.test/b").errors.empty());
   for (const std::string text :
        {"a.test/x\\y", "a.test\x01", "-a.test", "../a.test", "a.test/../b", "a.test/%[src]", "a.test/#", "a.test/a|b",
-        "a.test:8080", "a.*.test", "*", "a..test", "a.test/\"", "a.test/${HOME}"}) {
+        "a.test:8080", "a.*.test", "**", "a..test", "a.test/\"", "a.test/${HOME}"}) {
     CAPTURE(text);
     check_refused(with_route(text), {"--route"});
   }

@@ -241,7 +241,7 @@ TEST_CASE("a task's routes come from flags, the file, a variable or a service, a
 
 TEST_CASE("a route that cannot work stops the task before it starts") {
   CHECK(contains(task({"--route", "a.com:80"}).errors(), R"(task.route = ["a.com:80"]: "a.com:80" has a port)"));
-  CHECK(contains(task({"--route", "*"}).errors(), "leave out the route and the backend"));
+  CHECK(task({"--route", "*"}).errors().empty());
   CHECK(contains(task({"--protocol", "grpc"}).errors(), "is not one of http1, h2"));
   const std::string first = "a.com/" + std::string(route::kRouteSizeMax - 6, 'p');
   const std::string second = "b.com/" + std::string(route::kAnnouncedSizeMax - first.size() - 7, 'p');

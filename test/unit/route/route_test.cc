@@ -38,7 +38,6 @@ TEST_CASE("What is no route is told with what to write") {
   const std::pair<std::string_view, std::string_view> rows[] = {
       {"", "has no host; write it as app.example.com"},
       {"/api", "has no host"},
-      {"*", "*/PATH for any host"},
       {"***.example.com", "write *.example.com"},
       {"example.com[x-a]", "neither [exact] nor [NAME:VALUE]"},
       {"example.com[x-a:]", "neither [exact] nor [NAME:VALUE]"},

@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(Proxy, "A bad or refused route costs its task that route alone
     CHECK((partly.is_admitted && !partly.refusal.empty()));
     CHECK(partly.granted == Names{"b.com"});
   }
-  CHECK_FALSE(claim(3, "bad", "*").is_admitted);
+  CHECK_FALSE(claim(3, "bad", "**").is_admitted);
   CHECK_FALSE(contains(claim(3, "bad", "\x1b[2J").refusal, "\x1b"));
   CHECK(router.in_force() == Routes{{"a.com", {"web"}}, {"b.com", {"shop"}}});
 }
@@ -180,7 +180,7 @@ TEST_CASE_FIXTURE(Proxy, "Only hosts under proxy.domains are served, whoever has
 }
 
 TEST_CASE_FIXTURE(Proxy, "Only the default backend's tasks without a route get the default route") {
-  router.set_rules({{"a.com"}, {}, "shoal"});
+  router.set_rules({{}, {}, "shoal"});
   CHECK(claim(1, "other", "") == Router::Grant{});
   CHECK(claim(2, "shoal", "a.com").granted == Names{"a.com"});
   CHECK(backend_of("*") == "none");
@@ -188,6 +188,35 @@ TEST_CASE_FIXTURE(Proxy, "Only the default backend's tasks without a route get t
   CHECK(backend_of("*") == "shoal");
   router.set_rules({});  // Empty rules have no default backend, as in a sidecar that is not `shoal proxy`.
   CHECK(backend_of("*") == "none");
+}
+
+TEST_CASE_FIXTURE(Proxy, "With proxy.domains, a task gets the default route only if somebody has asked for that") {
+  Router::Rules rules{{"a.com"}, {}, "shoal"};
+  router.set_rules(rules);
+  CHECK(contains(claim(1, "shoal", "").refusal, "set --route to its host, or to '*'"));
+  CHECK((!verdict(1).is_admitted && router.in_force().empty()));
+  SUBCASE("the task") {
+    CHECK(claim(2, "rest", "*").granted == Names{"*"});
+    settle();
+    CHECK_FALSE(verdict(1).is_admitted);
+  }
+  SUBCASE("the operator") {
+    rules.is_default_backend_named = true;
+    router.set_rules(rules);
+    settle();
+    CHECK(verdict(1).granted == Names{"*"});
+  }
+  SUBCASE("a stored route, which may come from another proxy") {
+    hear("*", {{"shoal"}, 1, 1});
+    settle();
+    CHECK(verdict(1).granted == Names{"*"});
+  }
+  SUBCASE("nobody, but another route leads to the task") {
+    rules.fixed = {{"a.com", {"shoal"}}};
+    router.set_rules(rules);
+    settle();
+    CHECK((verdict(1) == Router::Grant{} && backend_of("*") == "none"));
+  }
 }
 
 TEST_CASE_FIXTURE(Proxy, "No task joins one of the proxy's own sections") {

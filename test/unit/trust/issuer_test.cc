@@ -46,7 +46,7 @@ TEST_CASE("a request for a token that could not work, or would allow more than i
   const std::vector<std::pair<admin::TokenRequest, std::string_view>> cases = {
       {{}, "needs a route or a backend"},
       {{.is_operator = true, .routes = {"a.com"}}, "has no routes"},
-      {{.routes = {"*"}}, "a route is not valid"},
+      {{.routes = {"**"}}, "a route is not valid"},
       {{.routes = {""}}, "a route is not valid"},
       {{.routes = {"a.com b.com"}}, "a route is not valid"},
       {{.routes = std::vector<std::string>(100, "a.com")}, "shorten"},
