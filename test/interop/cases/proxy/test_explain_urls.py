@@ -77,7 +77,7 @@ def test_explain_finds_the_route_that_haproxy_takes(scene):
 
     # This task is named like a host, and gets the catch-all route. `shoal explain` must prefer the task to the host,
     # and must not treat a mistyped task name as a host that the catch-all route serves.
-    serving_task(scene, proxy, APP)
+    serving_task(scene, proxy, APP, "*")
     run(proxy, f"explain {APP}", says=["in rotation in 1 of 1"])
     check_verdicts(proxy, {url: ["served"] for url in (f"http://{APP}", "http://[::1]/", "http://nobody.test")})
     check(run(proxy, "explain wbe", 1, ["did you mean web"]) == "", "a mistyped task is taken for a host")

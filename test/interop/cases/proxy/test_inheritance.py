@@ -22,10 +22,11 @@ def with_lists(scene, **more):
 
 @test()
 def test_a_narrower_route_keeps_the_protection_of_its_backend(scene):
-    proxy = with_lists(scene, routes=["fixed.test web auth=one"])
-    narrower = {f"{APP}/admin/upload": "max_body=1G", f"{APP}/admin/open": "auth=off", "fixed.test/x": "auth=off"}
+    proxy = with_lists(scene, routes=["fixed.test fixed auth=one"])
+    narrower = {f"{APP}/admin/upload": "max_body=1G", f"{APP}/admin/open": "auth=off"}
     serving(scene, proxy, "web", APP, f"{APP}/admin", *narrower, backend="web",
             options=[f"{APP}/admin auth=one", *(f"{route} {option}" for route, option in narrower.items())])
+    serving(scene, proxy, "fixed", "fixed.test/x", backend="fixed", options=["auth=off"])
     serving(scene, proxy, "other", f"{APP}/admin/oauth2", "fixed.test/other")
     proxy.client.expect({APP: "web", f"{APP}/admin/upload/x": 401, f"{APP}/admin/open": "web", "fixed.test/x": 401,
                          f"{APP}/admin/oauth2": "other", "fixed.test/other": "other"})
