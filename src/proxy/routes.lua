@@ -158,6 +158,7 @@ local function may_pass(txn, check)
   local path = txn:get_var("txn.shoal_path")
   path = path and canonical_path(path)
   if not path then return txn.sf:url() == "*" or (confined == "" and not has_protected_route(hosts)) end
+  if routes:lookup(":ceded:" .. own_host .. ":" .. own_length .. ":" .. own_host .. path .. "/?") then return false end
   for _, host in ipairs(hosts) do
     local subject = host .. path .. "/?"
     local value = routes:lookup(":path:" .. subject)

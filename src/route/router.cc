@@ -6,6 +6,7 @@
 #include "route/answers.h"
 #include "route/inheritance.h"
 #include "route/option_values.h"
+#include "route/same_pages.h"
 #include "route/variant_order.h"
 
 namespace shoal::route {
@@ -161,6 +162,12 @@ bool Router::is_allowed(std::string_view route) const {
   return rules_.domains.empty() || is_under(host_of(route), rules_.domains);
 }
 
+bool Router::gives_default_route() const {
+  const Entry* const entry = table_.find(kAnyHost);
+  return rules_.domains.empty() || rules_.is_default_backend_named ||
+         (entry != nullptr && entry->target.backend == rules_.default_backend);
+}
+
 bool Router::is_claimed(std::string_view route, const Backend& backend) const {
   return std::any_of(backend.tasks.begin(), backend.tasks.end(),
                      [&](TaskId id) { return upholds(tasks_.find(id)->second, route); });
@@ -192,6 +199,13 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const Task& task, co
     const bool disagrees = !decides_stripping(fixed->second.options) && strips_differently(id, route, wanted);
     return disagrees ? barred(kStripPrefix) : Claim{Outcome::kHeld};
   }
+  if (task.declaration.routes.empty() && !gives_default_route()) {
+    if (!knowledge_.has_peers_routes) return {Outcome::kWaits};
+    return {Outcome::kRefused,
+            "the task has no route, and a proxy with proxy.domains gives it none; set --route to its host, or to '*' "
+            "for all unknown hosts"};
+  }
+  if (route == kAnyHost && !is_allowed(route)) return refused("needs `shoal proxy`");
   if (!rules_.applies_options && (needs_proxy(route) || wanted.options.is_on(kRedirectTo))) {
     return refused("needs `shoal proxy`, and a HAProxy with Lua");
   }
@@ -336,10 +350,8 @@ bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, c
   if (backend == backends_.end()) return false;
   const auto declares_them = [&](TaskId id) {
     const Claimant& claimant = tasks_.find(id)->second;
-    const auto is_same = [&](const ClaimedRoute& one) { return one.route == route && one.options.pairs() == pairs; };
-    const Claims& claims = claimant.claims;
-    const bool is_declared = route == kAnyHost ? claims.shared.pairs() == pairs
-                                               : std::any_of(claims.routes.begin(), claims.routes.end(), is_same);
+    const Options* const options = options_of(claimant.claims, route);
+    const bool is_declared = (options != nullptr ? *options : claimant.claims.shared).pairs() == pairs;
     const bool yields = claimant.task.is_canary && !asker.is_canary;
     return is_declared && !yields && claimant.task.role == Role::kChosen && grants(claimant.verdict, route);
   };
@@ -428,11 +440,13 @@ Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Claimant& clai
   const Task& task = claimant.task;
   Grant out{{}, claimant.claims.route_fault};
   std::vector<ClaimedRoute> routes = claimant.claims.routes;
-  if (task.declaration.routes.empty() && task.backend == rules_.default_backend) {
+  const bool is_routed = table_.is_owner(task.backend) || fixed_backends_.contains(task.backend);
+  // If another route leads to the default backend, its tasks have their requests, and need not hear of a refusal.
+  const bool wants_default_route = !is_routed || gives_default_route() || rules_.fixed.contains(kAnyHost);
+  if (task.declaration.routes.empty() && task.backend == rules_.default_backend && wants_default_route) {
     routes.push_back({std::string(kAnyHost), claimant.claims.shared});
   }
   const auto target_of = [&task](const ClaimedRoute& one) { return sponsored_target(one, task); };
-  const bool is_routed = table_.is_owner(task.backend) || fixed_backends_.contains(task.backend);
   bool is_barred = false;
   for (const ClaimedRoute& claimed : routes) {
     const Claim claim = weigh(now_ms, id, task, claimed.route, target_of(claimed));
@@ -563,7 +577,7 @@ Router::Objection Router::objection_to_removal(std::string_view route) const {
   const Entry* const entry = table_.find(route);
   if (entry == nullptr || entry->is_removed() || is_maintenance_key(route)) {
     if (in_force().contains(route))
-      return needed("serves a wildcard route's protection or ACME's challenges, and ends with the route above it");
+      return needed("serves another route's protection or ACME's challenges, and ends with the route above it");
     return {about_route(route, "does not exist; `shoal routes` lists all")};
   }
   const auto claims =
@@ -585,8 +599,10 @@ Router::Objection Router::objection_to_removal(std::string_view route) const {
 
 std::string Router::heir_of(std::string_view route, const Entry& entry, std::int64_t since_ms) const {
   if (!entry.target.options.is_protected()) return {};
-  const Routes before = in_force();
-  for (const auto& [other, target] : in_force_without(route)) {
+  // A task whose reload has given up a protected route has declared that its other routes do not need that protection.
+  const bool protects_same_pages = !given_up_.contains(std::string(route));
+  const Routes before = in_force_without({}, protects_same_pages);
+  for (const auto& [other, target] : in_force_without(route, protects_same_pages)) {
     const auto was = before.find(other);
     if (was == before.end() || (tasks_of(target.backend) == 0 && !rules_.fixed.contains(other))) continue;
     if (const Entry* const own = table_.find(other); own != nullptr && own->since_ms < since_ms) continue;
@@ -645,9 +661,9 @@ Options Router::options_in_force(const std::string& route, const Target& target,
   return options;
 }
 
-Routes Router::in_force() const { return in_force_without({}); }
+Routes Router::in_force() const { return in_force_without({}, true); }
 
-Routes Router::in_force_without(std::string_view removed) const {
+Routes Router::in_force_without(std::string_view removed, bool protects_same_pages) const {
   DemandIndexes demands = demands_.indexes();
   Routes out;
   std::map<std::string_view, StrippedPaths> stripped;
@@ -668,7 +684,11 @@ Routes Router::in_force_without(std::string_view removed) const {
   }
   undo_revoked(out, demands);
   if (rules_.applies_options) spare_challenges(out);
-  inherit_protection(rules_.fixed, demands, out);
+  if (std::any_of(out.begin(), out.end(), [](const auto& row) { return row.second.options.is_protected(); })) {
+    const Routes stated = out;
+    inherit_protection(rules_.fixed, demands, stated, out);
+    if (protects_same_pages) protect_same_pages(rules_.fixed, demands, stated, out);
+  }
   close_revoked(out);
   for (auto& [route, target] : out) {
     if (target.options.pairs().empty()) continue;

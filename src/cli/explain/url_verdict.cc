@@ -235,7 +235,7 @@ class UrlJudge {
     std::string host;
     std::string fix = "start a task with --route " + url_.host;
     if (lookup_.is_outside_domains) fix = "add the host's domain to proxy.domains, and " + fix;
-    if (!route::parse_host(url_.host, host).empty()) fix = "start a task without a route, which gets all other hosts";
+    if (!route::parse_host(url_.host, host).empty()) fix = "start a task with --route '*', which gets all other hosts";
     if (lookup_.nearest.empty()) return conclude(UrlResult::kNoRoute, 404, "the proxy has no route at all", fix);
     const std::string_view nearest = route::host_of(lookup_.nearest.front());
     const std::vector<std::string> hosts = route::hosts_covering(url_.host);

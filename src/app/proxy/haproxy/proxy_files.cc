@@ -131,6 +131,7 @@ route::Router::Rules router_rules(const config::Config& config) {
       config.proxy.domains, config.proxy.routes, config.proxy.is_on ? config.haproxy.backend : "",
       proxy::own_sections(config.proxy.lines, "frontend"), config.proxy.is_on && config.proxy.has_lua};
   for (const auto& [name, scheme] : config.proxy.auth) rules.auth_names.insert(name);
+  rules.is_default_backend_named = config.haproxy.is_backend_given;
   return rules;
 }
 
