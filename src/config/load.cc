@@ -480,6 +480,8 @@ class Loader {
     if (!has_any) return;
     for (const ServiceKey& key : service_keys()) {
       const Given* const beside = value_of("task." + std::string(key.name));
+      // Stored output of `config print` has this former default beside the services.
+      if (key.name == "listen" && task.listen == Endpoint{IpAddress::v4(0, 0, 0, 0), 0}) continue;
       if (is_changed(beside) && beside->setting->scope == SettingScope::kService)
         error(*beside, "conflicts with task.service, where each service has its own; move it there");
     }

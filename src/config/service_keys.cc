@@ -35,8 +35,10 @@ std::string read_backends_of(std::string_view /*key*/, std::string_view text, Se
 }
 
 std::string read_listen_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  std::string wrong = read_listen(text, out.listen);
   out.has_bare_port = is_bare_port(text);
-  return read_listen(text, out.listen);
+  out.names_all_addresses = !out.has_bare_port && out.listen.addr.is_unspecified();
+  return wrong;
 }
 
 template <auto kField, std::uint16_t kMax>

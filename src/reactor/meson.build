@@ -7,7 +7,7 @@ reactor_sources = files(
   'fs/output_relay.cc', 'fs/output_state.cc', 'fs/parked_file.cc', 'fs/relay_input.cc', 'fs/relayed_file.cc',
   'fs/stall_guard.cc',
   'net/accepted.cc', 'net/client_stream.cc', 'net/connect_probe.cc', 'net/connection_block.cc', 'net/hang_ups.cc',
-  'net/http2_probe.cc', 'net/listener.cc', 'net/peer_connections.cc', 'net/socket_lock.cc', 'net/tcp_stream.cc',
+  'net/http2_probe.cc', 'net/listener.cc', 'net/listener_events.cc', 'net/peer_connections.cc', 'net/socket_lock.cc', 'net/tcp_stream.cc',
   'net/udp_socket.cc', 'net/unix_address.cc', 'net/unix_listener.cc', 'net/unix_names.cc',
   'process/adopted_process.cc', 'process/background_job.cc', 'process/crash_report.cc', 'process/helper_process.cc',
   'process/left_behind.cc', 'process/notify_sender.cc', 'process/notify_socket.cc', 'process/pipe_reader.cc', 'process/process.cc',

@@ -12,6 +12,8 @@
 
 namespace shoal::reactor {
 
+inline constexpr int kLoopbackInterface = 1;  // Linux gives it this index in every network namespace.
+
 struct SocketAddress {
   sockaddr_storage storage{};
   socklen_t size = 0;  // 0 = the endpoint cannot be said in this family.

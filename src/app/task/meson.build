@@ -7,6 +7,7 @@ app_task_sources = files(
   'failure_trace.cc',
   'held_lifelines.cc',
   'move_guard.cc',
+  'port_closer.cc',
   'port_witness.cc',
   'probation_watch.cc',
   'renew_handler.cc',

@@ -19,6 +19,7 @@
 #include "app/task/before_gate.h"
 #include "app/task/etcd_keys.h"
 #include "app/task/failure_trace.h"
+#include "app/task/port_closer.h"
 #include "app/task/renew_handler.h"
 #include "app/task/task_departure.h"
 #include "app/task/task_drain.h"
@@ -133,6 +134,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void start() {
     if (supervisor_.state() != task::Supervisor::State::kIdle) return;  // Stopped before it began.
     services_.advertised_at(gossip_.advertise().addr);
+    closer_.advertised_at(gossip_.advertise().addr);
     warn_of_other_addresses(config_, gossip_.advertise().addr, log_);
     for (const config::TaskBackend& backend : backends_of(config_.task)) {
       log_.info("task started", {{"node", config_.node.name},
@@ -351,6 +353,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   void on_worker_ready(std::uint32_t generation, task::ReadyBy by) override {
     log_.info("worker accepts", {{"by", task::to_text(by)}, {"generation", generation}});
+    close_ports();
+    if (generation == refusal_.generation) return;
     releases_.on_worker_ready(generation);
     drive_supervisor([&](Instant) { renewal_.on_worker_ready(generation, supervisor_out_); });
     if (statements_.is_stopped(0)) on_stopped_or_continued();  // Right after it accepted.
@@ -383,6 +387,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (generation != supervisor_.generation()) return;
     follow_worker();
     if (!accepts) return statements_.say_unready(service);
+    close_ports();
     log_.info("worker accepts at a further service", {{"service", config_.task.services[service].name},
                                                       {"generation", generation},
                                                       {"reason", "a secondary service is ready"}});
@@ -396,9 +401,31 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   void on_worker_moved(std::uint32_t generation) override {
     if (generation != supervisor_.generation()) return;
+    close_ports();
     follow_worker();
     tell_state();
     if (supervisor_.is_serving()) statements_.say_all();
+  }
+
+  void close_ports() {
+    closer_.hurry();
+    refuse_open_port();
+  }
+
+  /// Ends a worker whose protected pages are open to the public. Leaving rotation would not close them. The task stops
+  /// too, unless an older worker still serves.
+  void refuse_open_port() {
+    if (!closer_.has_leak() || supervisor_.is_stopping()) return;
+    const PortCloser::Leak* const leak = closer_.objection(backends_of(config_.task));
+    if (leak == nullptr) return;
+    const bool is_new_worker = leak->generation > supervisor_.generation();
+    if (is_new_worker && leak->generation == refusal_.generation) return;
+    refusal_ = {leak->generation, leak->trouble};
+    log_.error("the worker is refused, because clients could bypass its route's auth or allow",
+               {{"reason", refusal_.trouble.seen}, {"fix", refusal_.trouble.fix}});
+    if (is_new_worker) return workers_->signal(refusal_.generation, SIGKILL, true);
+    is_refused_ = true;
+    request_stop();
   }
 
   // WorkerWatchHandler
@@ -430,8 +457,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     departure_.follow();
     // Before the effects: an announcement of a new worker has the weight that it begins with.
     follow_worker();
-    while (const auto ended = renewal_.renewer().take_outcome())
-      renew_handler_.on_ended(*ended, renewal_.trouble_of(*ended));
+    while (const auto ended = renewal_.renewer().take_outcome()) {
+      const bool is_refused = ended->fault == task::RenewalFault::kSignalled && !refusal_.trouble.seen.empty();
+      renew_handler_.on_ended(*ended, is_refused ? refusal_.trouble : renewal_.trouble_of(*ended));
+    }
     end_renewal_without_result();
     reload_.follow();
     if (std::exchange(carrying_out_, true)) return;
@@ -477,8 +506,11 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (failure_trace_.on_effect(effect)) gossip_.set_tags(tags(state_tag_));
     if (const auto* spawn = std::get_if<task::SpawnWorker>(&effect)) {
       workers_->set_launch(before_.on_spawn(spawn->generation));
+      refusal_ = {};
+      closer_.hurry();
       workers_->start(spawn->generation, services_.sockets(), gossip_.advertise().addr,
                       renewal_.renewer().needs_own_port(spawn->generation));
+      closer_.hurry();
     } else if (std::holds_alternative<task::CloseListener>(effect)) {
       workers_->stop_watching();
       services_.stop_serving();
@@ -502,7 +534,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       if (!gossip_.started()) return drain_.on_gossip_left();
       failure_trace_.leave();
     } else if (const auto* exit = std::get_if<task::Exit>(&effect)) {
-      exit_code_ = exit->code;
+      exit_code_ = is_refused_ ? config::kExitBadSettings : exit->code;
       exit_if_done();
     } else if (const auto* note = std::get_if<task::Note>(&effect)) {
       on_note(*note);
@@ -584,7 +616,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskView::Source view_source() {
     return {[this] { return view_facts(); }, [this](Instant now, admin::TaskStatus& out) { fill_status(now, out); },
             [this]() -> const status::WorkerTrouble& { return workers_->trouble(); },
-            [this] { return workers_->processes_of(supervisor_.generation()); }};
+            [this] { return closer_.troubles(); }};
   }
 
   [[nodiscard]] task::Supervisor::State shown_state() const {
@@ -680,6 +712,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const bool is_reloading = is_renewing() || reload_.is_busy();
     if (!is_reloading) service_manager_.reload_ends();
     service_manager_.busy_until(limits_.busy_until(is_reloading));
+    refuse_open_port();
     const HealthNews news = std::exchange(health_news_, {});
     if (news.generation != 0 && news.generation == supervisor_.generation()) {
       drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
@@ -726,6 +759,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void on_renamed() override {
     services_.advertised_at(gossip_.advertise().addr);
     workers_->advertised_at(gossip_.advertise().addr);
+    closer_.advertised_at(gossip_.advertise().addr);
     announcements_.repeat();
     etcd_.move_to(gossip_.advertise().addr);
   }
@@ -762,6 +796,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   reactor::Timer supervisor_timer_;
   const TaskParts parts_{loop_, config_, log_, *workers_, services_, announcements_, etcd_, supervisor_,
                          control_.haproxies()};
+  PortCloser closer_{parts_};
   TaskStatements statements_{parts_};
   TaskDrain drain_{parts_};
   TaskDeparture departure_{parts_, statements_, drain_};
@@ -771,8 +806,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   BeforeGate before_{parts_, process_log_, renewal_, worker_settings_, releases_, before_handler()};
   TimeLimits limits_{config_, supervisor_};
   TaskReload reload_{parts_,
-                     {settings_, worker_settings_, releases_, gossip_, control_, [this] { return is_renewing(); },
-                      [this] { return wish_ != announce::Wish::kNone; }}};
+                     {settings_, worker_settings_, releases_, gossip_, control_, closer_,
+                      [this] { return is_renewing(); }, [this] { return wish_ != announce::Wish::kNone; }}};
   RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.
@@ -785,6 +820,11 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     bool healthy = true;
   } health_news_;
   std::uint32_t to_replace_ = 0;  // settle() restarts the rejected worker of this generation. 0 means none.
+  struct Refusal {
+    std::uint32_t generation = 0;  // This is 0 unless the newest worker was ended because of an open port.
+    status::WorkerTrouble trouble{};
+  } refusal_;
+  bool is_refused_ = false;  // True if the task stops because of an open port.
   bool carrying_out_ = false;
   bool drains_ = false;
   bool stop_requested_ = false;

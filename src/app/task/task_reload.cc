@@ -134,6 +134,10 @@ void TaskReload::load() {
   if (proposed_ != backends_of(wanted_.config.task) && lacks_wanted_protection()) {
     return answer({"its new auth or allow needs a restart, because its services have changed too", "restart the task"});
   }
+  if (const PortCloser::Leak* const leak = task_.closer.objection(proposed_)) {
+    return answer(
+        {"its auth or allow could be bypassed: " + leak->trouble.seen, leak->trouble.fix + "; then restart the task"});
+  }
   result_.changes_routes = proposed_ != backends_of(parts_.config.task) || proposed_ != last_read_;
   // A probation that has begun keeps its length.
   if (!result_.changes_routes && wanted_.config.worker.probation == worker.probation) return apply();

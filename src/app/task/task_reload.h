@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "app/gossip/gossip_driver.h"
+#include "app/task/port_closer.h"
 #include "app/task/route_change.h"
 #include "app/task/worker_releases.h"
 #include "app/task/worker_settings.h"
@@ -42,6 +43,7 @@ class TaskReload {
     WorkerReleases& releases;
     GossipDriver& gossip;
     GossipControl& control;
+    const PortCloser& closer;
     std::function<bool()> is_renewing;
     std::function<bool()> is_held_out;  // True if an operator keeps the task out of rotation.
   };

@@ -1,6 +1,5 @@
 #include "app/task/task_view.h"
 
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -55,13 +54,7 @@ std::vector<admin::Server> TaskView::servers(Instant now) const {
 void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const {
   const admin::TaskStatus task = own_status(now);
   const status::WorkerTrouble& trouble = source_.worker_trouble();
-  status::HostFacts host{announcements_.own_address(), trouble.seen, trouble.fix, {}, status::kListenOnLoopback};
-  host.join = join_;
-  for (const admin::ServiceRow& service : task.services) {
-    const std::optional<Endpoint> listen = Endpoint::parse(service.listen);
-    std::string places = join_.is_local && listen ? open_listeners_at(listen->port, source_.worker_processes()) : "";
-    if (!places.empty()) host.open_listeners.push_back(std::move(places));
-  }
+  const status::HostFacts host{announcements_.own_address(), trouble.seen, trouble.fix, source_.open_ports(), join_};
   status::find_in_task(report(), task, host, since, out);
   find_etcd_certificate_expiry(etcd_, out);
 }

@@ -22,7 +22,7 @@ class TaskView final : public RoleView {
     std::function<status::TaskCondition()> facts;
     std::function<void(Instant now, admin::TaskStatus& out)> fill;
     std::function<const status::WorkerTrouble&()> worker_trouble;  // Of one that is not ready yet.
-    std::function<std::vector<pid_t>()> worker_processes;
+    std::function<std::vector<status::WorkerTrouble>()> open_ports;
   };
 
   TaskView(Announcements& announcements, const config::Config& config, Source source);

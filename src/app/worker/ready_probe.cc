@@ -118,7 +118,6 @@ void ReadyProbe::drive(F&& f) {
   f(loop_.now());
   carry_out();
   timer_.at(readiness_.next_deadline());
-  if (ready_by_ && config_.node.local) say_if_not_local(log_, worker_);
   // Last: it may start the next worker.
   if (const auto by = std::exchange(ready_by_, std::nullopt)) on_ready_(*by);
 }

@@ -73,6 +73,28 @@ task::RenewalWay ServicePorts::renewal_way() const {
   return sockets_[0].is_passed() || wanted == config::WorkerRenewal::kOverlap ? Way::kSameSocket : Way::kStopFirst;
 }
 
+std::vector<std::uint32_t> ServicePorts::generations() const {
+  std::vector<std::uint32_t> out;
+  for (const GenerationPorts& ports : all_) out.push_back(ports.generation);
+  return out;
+}
+
+std::vector<LivePort> ServicePorts::live_ports() const {
+  std::vector<LivePort> out;
+  for (auto ports = all_.rbegin(); ports != all_.rend(); ++ports) {
+    if (is_over(*ports)) continue;
+    const auto add = [&](std::size_t service, const ServiceSocket& socket, bool is_served) {
+      const std::uint16_t number = socket.bound().port;
+      if (std::any_of(out.begin(), out.end(), [number](const LivePort& one) { return one.number == number; })) return;
+      out.push_back({number, service, ports->generation, socket.listener(), is_served});
+    };
+    for (std::size_t i = 0; i < ports->used.size(); ++i) add(i, ports->used[i], ports->was_ready && !ports->is_gone);
+    for (std::size_t i = 0; i < ports->given.size(); ++i) add(i, ports->given[i], false);
+    if (ports->offered) add(0, *ports->offered, false);
+  }
+  return out;
+}
+
 Result<void> ServicePorts::prepare(std::uint32_t generation, const std::vector<std::string>& command, bool overlaps,
                                    bool own_port) {
   GenerationPorts& before = all_[index_of(serving_)];
@@ -117,10 +139,15 @@ Result<void> ServicePorts::replace_used_ports(GenerationPorts& next, bool overla
   return {};
 }
 
+Result<void> ServicePorts::reopen(ServiceSocket& socket, config::WorkerSocket how) {
+  decoys_.erase(socket.bound().port);
+  return socket.reopen_as(how);
+}
+
 Result<void> ServicePorts::reopen_all(GenerationPorts& ports, config::WorkerSocket how) {
   Result<void> result;
   for (ServiceSocket& socket : ports.given) {
-    if (auto opened = socket.reopen_as(how); !opened.ok()) result = std::move(opened);
+    if (auto opened = reopen(socket, how); !opened.ok()) result = std::move(opened);
   }
   ports.used = ports.given;
   if (ports.generation == serving_) std::copy(ports.used.begin(), ports.used.end(), sockets_.begin());
@@ -184,7 +211,7 @@ void ServicePorts::retire(GenerationPorts& ports) {
   for (ServiceSocket& socket : ports.used) {
     if (ports.is_released || socket.how() == config::WorkerSocket::kReserve) continue;
     // This can fail if another program has already taken the port.
-    static_cast<void>(socket.reopen_as(config::WorkerSocket::kReserve));
+    static_cast<void>(reopen(socket, config::WorkerSocket::kReserve));
   }
 }
 

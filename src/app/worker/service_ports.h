@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -38,6 +39,21 @@ struct GenerationPorts {
   [[nodiscard]] task::PortSource source() const;
 };
 
+/// A LivePort is a port on which a worker of the task listens, or is expected to.
+struct LivePort {
+  std::uint16_t number = 0;
+  std::size_t service = 0;
+  std::uint32_t generation = 0;  // This is the newest generation that has the port.
+  int passed = -1;               // This is shoal's descriptor of a passed socket.
+  bool is_served = false;        // True if that generation has become ready on the port.
+};
+
+/// A Decoy is a socket of shoal's that closes a port on one address (reactor::open_decoy).
+struct Decoy {
+  IpAddress address;
+  reactor::OwnedFd fd;
+};
+
 /// Iterating over a ServicePorts yields the serving generation's sockets. Pointers to these elements stay valid.
 class ServicePorts {
  public:
@@ -58,6 +74,12 @@ class ServicePorts {
   [[nodiscard]] const GenerationPorts& of(std::uint32_t generation) const { return all_[index_of(generation)]; }
   [[nodiscard]] const GenerationPorts& serving() const { return of(serving_); }
   [[nodiscard]] task::RenewalWay renewal_way() const;
+  [[nodiscard]] std::vector<std::uint32_t> generations() const;
+  /// Returns each port once. The serving generation's ports count even after its exit, since the next one may take
+  /// them.
+  [[nodiscard]] std::vector<LivePort> live_ports() const;
+  /// Returns the decoys of each port. They are kept here because they must be closed before shoal binds a port anew.
+  [[nodiscard]] std::map<std::uint16_t, std::vector<Decoy>>& decoys() { return decoys_; }
 
   /// Chooses the ports for a generation that is about to start. `overlaps` is true if the serving generation is still
   /// running. If the serving generation uses a passed socket, the two then share it, unless `own_port` is set and the
@@ -86,6 +108,7 @@ class ServicePorts {
   [[nodiscard]] Result<void> bind_first_ports(GenerationPorts& ports) const;
   /// Binds new ports for those of the serving generation that `next` cannot share.
   [[nodiscard]] Result<void> replace_used_ports(GenerationPorts& next, bool overlaps, bool own_port) const;
+  [[nodiscard]] Result<void> reopen(ServiceSocket& socket, config::WorkerSocket how);
   [[nodiscard]] Result<void> reopen_all(GenerationPorts& ports, config::WorkerSocket how);
   [[nodiscard]] bool is_over(const GenerationPorts& ports) const;
   [[nodiscard]] bool is_needed(const ServiceSocket& socket) const;
@@ -97,6 +120,7 @@ class ServicePorts {
   // worker serves.
   std::vector<GenerationPorts> all_;
   std::vector<ServiceSocket> sockets_;
+  std::map<std::uint16_t, std::vector<Decoy>> decoys_;
   std::uint32_t serving_ = 0;
   bool may_pass_again_ = true;
 };

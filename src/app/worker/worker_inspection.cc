@@ -1,7 +1,6 @@
 #include "app/worker/worker_inspection.h"
 
 #include <algorithm>
-#include <set>
 #include <string_view>
 #include <vector>
 
@@ -9,7 +8,6 @@
 #include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/net/listener.h"
-#include "reactor/net/tcp_table.h"
 #include "reactor/process/process_info.h"
 #include "reactor/process/worker_sockets.h"
 
@@ -139,27 +137,6 @@ status::ListenerSurvey survey_listeners(const WatchedWorker& worker) {
   survey.is_ipv4_only = listens_for_ipv4_alone(sockets, worker);
   survey.is_closed_by_launcher = worker.listener_fd >= 0 && is_closed_by_launcher(sockets, worker, others);
   return survey;
-}
-
-std::string open_listeners_at(std::uint16_t port, const std::vector<pid_t>& processes) {
-  std::set<std::string> places;  // The set removes the duplicates that SO_REUSEPORT causes.
-  static_cast<void>(reactor::each_listener_at(port, [&](const reactor::PortListener& listener) {
-    if (listener.address.unmapped().is_unspecified()) places.emplace(to_text(Endpoint{listener.address, port}).view());
-  }));
-  for (const ListeningSocket& own : reactor::WorkerSockets(processes).listeners(0)) {
-    const bool is_open = own.path.empty() && own.at.port == port && !own.at.addr.unmapped().is_loopback();
-    if (is_open) places.emplace(to_text(own.at).view());
-  }
-  std::string out;
-  for (const std::string& place : places) out.append(out.empty() ? "" : ", ").append(place);
-  return out;
-}
-
-void say_if_not_local(Log& log, const WatchedWorker& worker) {
-  const std::string places = open_listeners_at(worker.port.port, worker.family.processes());
-  if (places.empty()) return;
-  log.warn("the worker listens outside loopback, so clients can bypass the proxy",
-           {{"listens_on", std::string_view(places)}, {"fix", status::kListenOnLoopback}});
 }
 
 }  // namespace shoal::app

@@ -40,12 +40,4 @@ struct WatchedWorker {
 /// unlike the servers of other languages.
 [[nodiscard]] bool has_code_without_reuseaddr(std::span<const std::string> command, const std::string& directory);
 
-/// Lists the sockets that listen on this port outside loopback, as in "0.0.0.0:3000, [::]:3000". A socket that is bound
-/// to a specific address counts only if one of the worker's `processes` has it, because it may be another program's.
-[[nodiscard]] std::string open_listeners_at(std::uint16_t port, const std::vector<pid_t>& processes);
-
-/// Warns if the worker listens outside loopback. Call this for a task started with --local, which should be
-/// reachable only on loopback.
-void say_if_not_local(Log& log, const WatchedWorker& worker);
-
 }  // namespace shoal::app

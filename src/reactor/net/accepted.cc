@@ -44,6 +44,8 @@ Request request_for(const Endpoint& server, const Endpoint& client) {
   id.idiag_dport = htons(client.port);
   put_address(id.idiag_src, server.addr, family);
   put_address(id.idiag_dst, client.addr, family);
+  // This also finds a socket that is bound to no interface.
+  id.idiag_if = server.addr.unmapped().is_loopback() ? kLoopbackInterface : 0;
   id.idiag_cookie[0] = id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
   return request;
 }

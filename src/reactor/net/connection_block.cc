@@ -38,14 +38,21 @@ bool attach_syn_filter(int fd, std::optional<std::uint16_t> exempt = std::nullop
   return ::setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0;
 }
 
-int get_int_option(const OwnedFd& fd, int level, int option) {
+int get_int_option(int fd, int level, int option) {
   int value = 0;
   socklen_t size = sizeof value;
-  return ::getsockopt(fd.get(), level, option, &value, &size) == 0 ? value : 0;
+  return ::getsockopt(fd, level, option, &value, &size) == 0 ? value : 0;
 }
 
-void set_int_option(const OwnedFd& fd, int level, int option, int value) {
-  ::setsockopt(fd.get(), level, option, &value, sizeof value);
+bool set_int_option(int fd, int level, int option, int value) {
+  return ::setsockopt(fd, level, option, &value, sizeof value) == 0;
+}
+
+/// Only sockets of the same owner can share a port.
+bool take_owner_of(int listener, const OwnedFd& socket) {
+  struct stat status {};
+  const bool has_other_owner = ::fstat(listener, &status) == 0 && status.st_uid != ::geteuid();
+  return !has_other_owner || ::fchown(socket.get(), status.st_uid, status.st_gid) == 0;
 }
 
 /// Makes `sink`, a dummy listener, require a TCP MD5 signature from all peers with the IP version of `any`. Clients do
@@ -104,15 +111,12 @@ Result<OwnedFd> open_sink(const OwnedFd& listener) {
     return system_error(errno, "cannot set TCP_MD5SIG");
   }
   // Sockets can join the same SO_REUSEPORT group only if they have the same owner, bound device and IPV6_V6ONLY.
-  struct stat status {};
-  const bool has_other_owner = ::fstat(listener.get(), &status) == 0 && status.st_uid != ::geteuid();
-  if (has_other_owner && ::fchown(sink.get(), status.st_uid, status.st_gid) != 0) {
-    return system_error(errno, "cannot share the port of another user");
-  }
-  set_int_option(sink, SOL_SOCKET, SO_BINDTOIFINDEX, get_int_option(listener, SOL_SOCKET, SO_BINDTOIFINDEX));
-  set_int_option(sink, IPPROTO_IPV6, IPV6_V6ONLY, get_int_option(listener, IPPROTO_IPV6, IPV6_V6ONLY));
-  set_int_option(sink, SOL_SOCKET, SO_REUSEADDR, 1);
-  set_int_option(sink, SOL_SOCKET, SO_REUSEPORT, 1);
+  if (!take_owner_of(listener.get(), sink)) return system_error(errno, "cannot share the port of another user");
+  set_int_option(sink.get(), SOL_SOCKET, SO_BINDTOIFINDEX,
+                 get_int_option(listener.get(), SOL_SOCKET, SO_BINDTOIFINDEX));
+  set_int_option(sink.get(), IPPROTO_IPV6, IPV6_V6ONLY, get_int_option(listener.get(), IPPROTO_IPV6, IPV6_V6ONLY));
+  set_int_option(sink.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+  set_int_option(sink.get(), SOL_SOCKET, SO_REUSEPORT, 1);
   if (::bind(sink.get(), address, size) != 0 || ::listen(sink.get(), 1) != 0) {
     return system_error(errno, "cannot share the port");
   }
@@ -129,6 +133,39 @@ Result<OwnedFd> copy_descriptor(pid_t pid, int its_descriptor) {
   return copy;
 }
 
+Result<OwnedFd> open_decoy(const Endpoint& at, std::span<const int> listeners) {
+  const int family = family_of(at.addr);
+  OwnedFd decoy(::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  if (!decoy.open()) return system_error(errno, "cannot open a socket");
+  if (!listeners.empty() && !take_owner_of(listeners[0], decoy)) {
+    return system_error(errno, "cannot share the port of another user");
+  }
+  sockaddr_storage any{};
+  any.ss_family = static_cast<sa_family_t>(family);
+  // If the kernel lacks this option, a client or two can connect, but nobody ever accepts them.
+  require_md5_signature(decoy, any);
+  set_int_option(decoy.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+  set_int_option(decoy.get(), SOL_SOCKET, SO_REUSEPORT, 1);
+  set_int_option(decoy.get(), IPPROTO_IP, IP_FREEBIND, 1);  // A new IPv6 address cannot be bound for a second.
+  std::vector<int> changed;
+  for (const int listener : listeners) {
+    if (get_int_option(listener, SOL_SOCKET, SO_REUSEPORT) != 0) continue;
+    if (set_int_option(listener, SOL_SOCKET, SO_REUSEPORT, 1)) changed.push_back(listener);
+  }
+  const SocketAddress address = to_socket_address(at, family);
+  const bool listens = ::bind(decoy.get(), address.get(), address.size) == 0 && ::listen(decoy.get(), 0) == 0;
+  const int code = errno;
+  for (const int listener : changed) set_int_option(listener, SOL_SOCKET, SO_REUSEPORT, 0);
+  if (!listens) return system_error(code, "cannot share the port");
+  return decoy;
+}
+
+bool confine_to_loopback(int listener) {
+  if (get_int_option(listener, SOL_SOCKET, SO_BINDTOIFINDEX) == kLoopbackInterface) return true;
+  return get_int_option(listener, SOL_SOCKET, SO_REUSEPORT) == 0 &&
+         set_int_option(listener, SOL_SOCKET, SO_BINDTOIFINDEX, kLoopbackInterface);
+}
+
 Result<void> ConnectionBlock::add(int listener) {
   Blocked blocked;
   blocked.listener.reset(::fcntl(listener, F_DUPFD_CLOEXEC, 0));
@@ -137,7 +174,7 @@ Result<void> ConnectionBlock::add(int listener) {
     const Error filter = system_error(errno, "cannot attach a socket filter");
     const Result<void> sink = add_sink(blocked);
     if (!sink.ok()) {
-      set_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT, blocked.reused_port);
+      set_int_option(blocked.listener.get(), SOL_SOCKET, SO_REUSEPORT, blocked.reused_port);
       return Error{filter.code, filter.message + ", and " + sink.error().message};
     }
   }
@@ -152,8 +189,8 @@ Result<void> ConnectionBlock::add(int listener) {
 // A single sink would not be enough. When a listener closes, the kernel moves the group's last socket into the gap, so
 // index N would cease to exist. With N sinks, index N remains a sink until the last listener closes.
 Result<void> ConnectionBlock::add_sink(Blocked& blocked) const {
-  blocked.reused_port = get_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT);
-  set_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT, 1);
+  blocked.reused_port = get_int_option(blocked.listener.get(), SOL_SOCKET, SO_REUSEPORT);
+  set_int_option(blocked.listener.get(), SOL_SOCKET, SO_REUSEPORT, 1);
   Result<OwnedFd> sink = open_sink(blocked.listener);
   if (!sink.ok()) return sink.error();
   blocked.sink = std::move(*sink);
@@ -181,13 +218,13 @@ void ConnectionBlock::clear() {
     if (blocked.sink.open()) {
       steer_syns_to(blocked.sink, 0);
     } else {
-      set_int_option(blocked.listener, SOL_SOCKET, SO_DETACH_FILTER, 0);
+      set_int_option(blocked.listener.get(), SOL_SOCKET, SO_DETACH_FILTER, 0);
     }
   }
   for (const Blocked& blocked : blocked_) {
     if (!blocked.sink.open()) continue;
-    set_int_option(blocked.sink, SOL_SOCKET, SO_DETACH_REUSEPORT_BPF, 0);
-    set_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT, blocked.reused_port);
+    set_int_option(blocked.sink.get(), SOL_SOCKET, SO_DETACH_REUSEPORT_BPF, 0);
+    set_int_option(blocked.listener.get(), SOL_SOCKET, SO_REUSEPORT, blocked.reused_port);
   }
   blocked_.clear();
 }

@@ -12,8 +12,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "base/result.h"
 #include "reactor/fd.h"
 
@@ -21,6 +23,14 @@ namespace shoal::reactor {
 
 /// Duplicates a descriptor of another process. This requires Linux 5.6 and permission to ptrace that process.
 Result<OwnedFd> copy_descriptor(pid_t pid, int its_descriptor);
+
+/// Opens a socket that takes the new connections to `at` away from `listeners`, and drops them. `listeners` must hold
+/// every socket that listens on that port at a wildcard address without SO_REUSEPORT.
+Result<OwnedFd> open_decoy(const Endpoint& at, std::span<const int> listeners);
+
+/// Makes a listener refuse all connections that are not for a loopback address, for good. Returns false if the kernel
+/// is older than 5.7, or if the listener has SO_REUSEPORT, because later listeners could no longer share its load.
+[[nodiscard]] bool confine_to_loopback(int listener);
 
 class ConnectionBlock {
  public:

@@ -90,18 +90,6 @@ void find_silent_sidecars(const TaskReport& report, const HostFacts& host, std::
   });
 }
 
-/// Reports a worker that listens outside loopback although its task runs with --local, which is meant to keep other
-/// hosts out. That flag cannot restrict a port that the worker opens itself.
-void find_open_ports(const TaskReport& report, const HostFacts& host, std::vector<admin::Finding>& out) {
-  for (const std::string& places : host.open_listeners) {
-    admin::Finding finding{std::string(report.own.name), "the task is local, but its server listens on " + places,
-                           "unless a firewall closes that port, other machines can bypass the proxy and its passwords",
-                           std::string(host.open_listener_fix)};
-    // Skip duplicates, because a service is listed once for each of its backends.
-    if (!admin::has_finding(out, finding)) out.push_back(std::move(finding));
-  }
-}
-
 /// Reports each sidecar that keeps the task out of rotation. `said` is the text of the main finding, which explains why
 /// the task is not ready. A reason that already appears in `said` is normally not repeated.
 void find_refusals(const TaskReport& report, const admin::TaskStatus& task, Instant since, std::string_view said,
@@ -139,7 +127,8 @@ void find_full_queues(const admin::TaskStatus& task, std::vector<admin::Finding>
 /// A guess that merely has a cost is a hint, which leaves the exit code of `shoal doctor` at 0.
 void find_guesses(const TaskReport& report, const admin::TaskStatus& task, std::vector<admin::Finding>& out) {
   for (const admin::Guess& guess : task.guesses) {
-    if (guess.cost.empty() || report.own.stopping) continue;
+    const bool is_said = guess.fix == report.own.worker_fix;  // The doubt keeps the task out of rotation.
+    if (guess.cost.empty() || report.own.stopping || is_said) continue;
     out.push_back({std::string(report.own.name), guess.seen, guess.cost, guess.fix,
                    guess.ambiguous ? admin::kWarning : admin::kInfo});
     out.back().intended = !guess.ambiguous;
@@ -158,7 +147,11 @@ void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const
                                 : worker_finding(report, host, ready.reason));
   }
   if (worker_serves) find_silent_sidecars(report, host, out);
-  find_open_ports(report, host, out);
+  for (const WorkerTrouble& port : host.open_ports) {
+    out.push_back({std::string(report.own.name), port.seen,
+                   "unless a firewall closes that port, other machines can bypass the proxy and its passwords",
+                   port.fix});
+  }
   find_guesses(report, task, out);
   if (worker_serves) find_refusals(report, task, since, ready.reason, out);
   find_full_queues(task, out);

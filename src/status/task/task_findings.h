@@ -10,6 +10,7 @@
 #include "admin/status.h"
 #include "base/endpoint.h"
 #include "status/task/task_report.h"
+#include "status/task/worker_advice.h"
 
 namespace shoal::status {
 
@@ -27,10 +28,7 @@ struct HostFacts {
   // few seconds after the worker starts.
   std::string_view start_trouble{};
   std::string_view start_fix{};
-  // A task run with --local is meant to be reachable only from its own host. For such a task, the next two fields list
-  // the public addresses on which the worker listens, such as "0.0.0.0:3000", and explain how to avoid that exposure.
-  std::vector<std::string> open_listeners{};
-  std::string_view open_listener_fix{};
+  std::vector<WorkerTrouble> open_ports{};  // These ports are open on an address where they should be closed.
   JoinSetup join{};
 };
 

@@ -260,4 +260,20 @@ void say_ended_early(Log& log, const config::Worker& settings, bool had_port) {
       {{"reason", kExitedEarly}});
 }
 
+WorkerTrouble open_port_trouble(const config::Config& config, const config::Service& service, const Endpoint& place,
+                                std::string_view obstacle) {
+  const std::string seen = "the server listens on " + std::string(to_text(place).view()) +
+                           ", and shoal cannot close that port: " + std::string(obstacle);
+  if (config.task.attach) return {seen, "make the server listen on 127.0.0.1"};
+  const std::string everywhere = "\"0.0.0.0:" + std::to_string(service.listen.port) + "\"";
+  // node.local refuses a fixed port on all addresses.
+  const std::string acceptance = config.node.local && service.listen.port != 0 ? "task.refuse_unsafe_port = false"
+                                 : service.name.empty()                        ? "task.listen = " + everywhere
+                                                        : "listen = " + everywhere + " for the service " + service.name;
+  return {seen,
+          "make the server listen only on the address that it gets as {addr} and SHOAL_ADDR; if a firewall "
+          "closes the port, set " +
+              acceptance};
+}
+
 }  // namespace shoal::status

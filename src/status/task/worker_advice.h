@@ -88,7 +88,8 @@ void say_ended_early(Log& log, const config::Worker& settings, bool had_port = f
 /// Returns the fix for a server that listens on `listener` while HAProxy connects to `wanted`.
 [[nodiscard]] const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted);
 
-inline constexpr const char* kListenOnLoopback =
-    "make the server listen on 127.0.0.1; a worker that shoal starts gets that address as {addr} and SHOAL_ADDR";
+/// Describes a port that is open at `place`, where it should be closed. `obstacle` says why shoal cannot close it.
+[[nodiscard]] WorkerTrouble open_port_trouble(const config::Config& config, const config::Service& service,
+                                              const Endpoint& place, std::string_view obstacle);
 
 }  // namespace shoal::status

@@ -49,7 +49,7 @@ TEST_CASE("print shows each value with its origin, and what is not set") {
   };
   CHECK(has(line_of("task.weight = 5"), "# shoal.toml:2"));
   CHECK(has(line_of("log.level = \"debug\""), "# env SHOAL_LOG_LEVEL"));
-  CHECK(has(line_of("task.listen = \"0.0.0.0:0\""), "# default"));
+  CHECK(has(line_of("task.listen = \"0\""), "# default"));
   CHECK(has(line_of("# task.advertise_port"), "# default: the bound port"));
   CHECK_FALSE(has(text, "haproxy.socket"));  // A task has none.
   const std::string json = values_json(loaded);

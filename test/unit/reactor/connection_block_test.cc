@@ -76,6 +76,26 @@ void check_block(const OwnedFd& listener, const IpAddress& host) {
 
 }  // namespace
 
+TEST_CASE("a blocked listener keeps its decoy, which closes one address until it is removed") {
+  const WithoutCapabilities unprivileged;
+  auto listener = listen_service({IpAddress::v4(0, 0, 0, 0), 0}, 16);
+  REQUIRE(listener.ok());
+  const Endpoint closed{IpAddress::v4(127, 0, 0, 2), listener->bound.port};
+  const Endpoint other{IpAddress::v4(127, 0, 0, 1), closed.port};
+  CHECK_FALSE(open_decoy(closed, {}).ok());
+  const int fd = listener->fd.get();
+  Result<OwnedFd> decoy = open_decoy(closed, {&fd, 1});
+  REQUIRE(decoy.ok());
+  ConnectionBlock block;
+  REQUIRE(block.add(fd).ok());
+  CHECK(is_silent(other));
+  block.clear();
+  CHECK(connects(other));
+  CHECK(is_silent(closed));
+  decoy->reset();
+  CHECK(connects(closed));
+}
+
 TEST_CASE("a blocked listener takes no new connection, and the ones that it has go on") {
   std::optional<WithoutCapabilities> unprivileged;
   SUBCASE("with the capabilities of the test") {}

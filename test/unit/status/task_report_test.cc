@@ -124,9 +124,9 @@ TEST_CASE_FIXTURE(ReadyTask, "a worker that does not serve gets the fix for its 
   CHECK(findings().at(0).intended);
 }
 
-TEST_CASE_FIXTURE(ReadyTask, "an open port is found once, and an accept queue when it is half full") {
+TEST_CASE_FIXTURE(ReadyTask, "an open port is found, and an accept queue when it is half full") {
   hear("a");
-  host.open_listeners = {"0.0.0.0:80", "0.0.0.0:80"};
+  host.open_ports = {{"the server listens on 203.0.113.1:80", "close it"}};
   task.services[0].accept_queue = admin::AcceptQueue{4, 10, 4};
   CHECK(findings().size() == 1);
   task.services[0].accept_queue->depth = 5;

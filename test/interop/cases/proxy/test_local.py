@@ -1,45 +1,17 @@
 """Tests --local, which keeps gossip and workers on loopback, on a host with a public address. The tests use the
 README's commands and the default ports."""
-import json
 import os
 import re
 import shlex
 import signal
 import subprocess
 
-from rig import PYTHON, ROOT, SHOAL, WORKER, Log, check, documents, own_run_directory, test, wait_until
+from rig import PYTHON, ROOT, WORKER, check, documents, test, wait_until
 from rig.cli.doctor import doctor
 from rig.hosts import run
-from rig.proxy.client import Client
+from rig.rented_server import PUBLIC, RentedServer
 
-# This address is reserved for documentation, and exists only in the test's isolated network namespace.
-PUBLIC = "203.0.113.1"
 ON_LOOPBACK = [PYTHON, "-m", "http.server", "--bind", "127.0.0.1"]
-
-
-class RentedServer:
-    def __init__(self, scene):
-        own_run_directory()
-        for words in ("link add eth0 type veth peer name nowhere", "link set nowhere up", "link set eth0 up",
-                      f"address add {PUBLIC}/24 dev eth0", "route add default via 203.0.113.254"):
-            run("ip", *words.split())
-        self.scene, self.client = scene, Client(8080)
-        self.env = {"PATH": "/usr/sbin:/usr/bin", "SHOAL_PROXY_DIR": scene.path("state")}
-
-    def start(self, name, *words, **variables):
-        """Starts shoal with the arguments `words`, and returns its log."""
-        self.scene.run(name, [SHOAL, *words], env={**self.env, **variables}, folder=self.scene.dir)
-        return Log(self.scene.path(f"{name}.log"))
-
-    def ask(self, *words, **variables):
-        return subprocess.run([SHOAL, *words], env={**self.env, **variables}, capture_output=True, text=True,
-                              timeout=30, check=False)
-
-    def wait_serving(self, count):
-        def states():
-            done = self.ask("servers", "-o", "json")
-            return [] if done.returncode else [row["state"] for row in json.loads(done.stdout)["servers"]]
-        wait_until(lambda: states() == ["serving"] * count, 40, f"{count} servers to serve", every=0.2)
 
 
 def ports_outside_loopback():
@@ -78,23 +50,20 @@ def test_the_readmes_first_steps_open_nothing_but_the_http_port(scene):
 
 
 @test(seconds=90)
-def test_a_local_proxy_serves_a_task_that_is_not_local_and_the_open_ports_are_reported(scene):
+def test_a_local_proxy_serves_a_task_that_is_not_local(scene):
     host = RentedServer(scene)
     early = host.start("early", "task", "--join", "localhost", "--", PYTHON, WORKER, "--name", "early")
     early.wait_for("gossip is open to strangers", 20)  # This warning shows that the task has chosen the public address.
     host.start("proxy", "proxy", "--local", "--proxy-http", "8080")
     host.wait_serving(1)
     host.start("late", "task", "--join", "localhost", "--", PYTHON, WORKER, "--name", "late")
-    wide = host.start("wide", "task", "--local", "--worker-socket", "reserve", "--", PYTHON, "-m", "http.server",
-                      "{port}")
-    host.wait_serving(3)
-    wide.wait_for("the worker listens outside loopback.*0.0.0.0", 10)
+    host.wait_serving(2)
 
 
 @test(seconds=90)
-def test_doctor_reports_a_local_tasks_server_for_as_long_as_it_listens_on_all_addresses(scene):
+def test_doctor_reports_a_local_tasks_attached_server_for_as_long_as_it_listens_on_all_addresses(scene):
     def open_to_others():
-        return {f["about"] for f in doctor() if "listens on 0.0.0.0" in f["seen"] and f["severity"] == "warning"}
+        return {f["about"] for f in doctor() if f"listens on {PUBLIC}" in f["seen"] and f["severity"] == "warning"}
 
     host = RentedServer(scene)
     everywhere = [PYTHON, "-m", "http.server", "--bind", "0.0.0.0"]
@@ -103,26 +72,13 @@ def test_doctor_reports_a_local_tasks_server_for_as_long_as_it_listens_on_all_ad
     server = scene.run("server", [*everywhere, "9000"], folder=scene.dir)
     attached = host.start("attached", "task", "--local", "--node", "attached", "--attach", "9000")
     host.wait_serving(2)
-    attached.wait_for("the worker listens outside loopback.*0.0.0.0:9000", 10)
-    check(open_to_others() == {"own", "attached"}, f"doctor finds {doctor()}")
+    attached.wait_for(f"the worker listens outside loopback.*{PUBLIC}:9000", 10)
+    check(open_to_others() == {"attached"}, f"doctor finds {doctor()}")
     server.kill()
     attached.wait_for("warn.*waiting for the attached server", 10)
     scene.run("corrected", [*ON_LOOPBACK, "9000"], folder=scene.dir)
     attached.wait_for("the attached server is ready again", 20)
-    check(open_to_others() == {"own"}, f"doctor finds {doctor()}")
-
-
-@test(seconds=90)
-def test_a_local_worker_that_also_binds_a_public_address_is_reported(scene):
-    host = RentedServer(scene)
-    code = ("import socket, sys, http.server as h; port = int(sys.argv[1]); "
-            f"public = socket.create_server(('{PUBLIC}', port)); "
-            "h.HTTPServer(('127.0.0.1', port), h.SimpleHTTPRequestHandler).serve_forever()")
-    host.start("proxy", "proxy", "--local", "--proxy-http", "8080")
-    log = host.start("both", "task", "--local", "--worker-socket", "reserve", "--", PYTHON, "-c", code, "{port}")
-    host.wait_serving(1)
-    log.wait_for(f"the worker listens outside loopback.*{PUBLIC}", 10)
-    check(any(f"listens on {PUBLIC}:" in f["seen"] for f in doctor()), f"doctor finds {doctor()}")
+    wait_until(lambda: not open_to_others(), 10, "the end of the finding")
 
 
 @test(seconds=90)
