@@ -56,7 +56,7 @@ PortAnswers http_answers(int status, std::string_view root, std::string_view met
           .has_side_title = std::any_of(kWords.begin(), kWords.end(), is_in_title)};
 }
 
-void PortReview::on_scan(Instant now, const PortScan& scan) {
+void PortReview::on_scan(Instant since, const PortScan& scan) {
   const auto is_serving = [this](const OpenPort& port) { return port.at.port == options_.serving; };
   const bool is_serving_open = std::any_of(scan.ports.begin(), scan.ports.end(), is_serving);
   std::vector<Known> open;
@@ -65,7 +65,7 @@ void PortReview::on_scan(Instant now, const PortScan& scan) {
     if (!is_serving(port) && !is_wanted) continue;
     const auto before =
         std::find_if(known_.begin(), known_.end(), [&](const Known& one) { return one.port.at.port == port.at.port; });
-    Known& known = open.emplace_back(before != known_.end() ? *before : Known{.opened_at = now});
+    Known& known = open.emplace_back(before != known_.end() ? *before : Known{.opened_at = since});
     known.port = port;
     known.was_beside_serving = known.was_beside_serving || is_serving_open;
     // The settings have already said what such a port is for.
@@ -107,12 +107,15 @@ bool PortReview::has_other_purpose(const Known& known) const {
          (options_.needs_http && known.answers.protocol == Protocol::kOther);
 }
 
+bool PortReview::resembles_side_port(const Known& known) const {
+  return has_other_purpose(known) || known.answers.has_side_title || resembles_exporter(known.answers);
+}
+
 /// Returns true if the port has been examined, and nothing speaks against sending requests there.
 bool PortReview::could_serve(const Known& known) const {
   const PortAnswers& answers = known.answers;
-  if (answers.protocol == Protocol::kUnasked || has_other_purpose(known) || answers.status >= 500) return false;
-  return !answers.has_side_title && !resembles_exporter(answers) &&
-         (answers.protocol == Protocol::kHttp || !options_.needs_http);
+  if (answers.protocol == Protocol::kUnasked || resembles_side_port(known) || answers.status >= 500) return false;
+  return answers.protocol == Protocol::kHttp || !options_.needs_http;
 }
 
 /// Returns an empty string unless `one` is clearly better than `other`.
@@ -122,7 +125,7 @@ std::string_view PortReview::why_better(const Known& one, const Known& other) co
   if (!could_serve(one)) return {};
   if (has_other_purpose(other)) return "the old port is for metrics, administration or another protocol";
   if (one.answers.protocol != Protocol::kHttp || other.answers.protocol != Protocol::kHttp) return {};
-  if (one.port.pid != other.port.pid && one.opened_at > options_.start_ends_at) return {};
+  if (one.port.pid != other.port.pid && one.opened_at >= options_.start_ends_at) return {};
   const unsigned own = signs_of_service(one.port, one.answers);
   const unsigned others = signs_of_service(other.port, other.answers);
   const unsigned lead = own & ~others;
@@ -143,10 +146,11 @@ PortReview::Verdict PortReview::verdict() const {
       continue;
     }
     if (has_other_purpose(one) || is_unasked(one) || (current != nullptr && is_unasked(*current))) continue;
-    if (one.port.hint != PortHint::kInPort && current != nullptr && could_serve(*current)) {
+    if (one.port.hint != PortHint::kInPort && current != nullptr && !resembles_side_port(*current)) {
       const bool is_mute = options_.needs_http && one.answers.protocol != Protocol::kHttp;
-      if (is_mute || resembles_exporter(one.answers)) continue;
+      if (resembles_exporter(one.answers) || (is_mute && could_serve(*current))) continue;
     }
+    verdict.has_early_rival = verdict.has_early_rival || one.opened_at < options_.start_ends_at;
     verdict.rivals.push_back(one.port.at.port);
     verdict.better = one.port;
     if (current != nullptr) {

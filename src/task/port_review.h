@@ -36,7 +36,7 @@ class PortReview {
   struct Options {
     std::uint16_t serving = 0;
     bool needs_http = false;
-    // A port that another process of the worker opens after this time may belong to a job that the server has run.
+    // A port that the worker opens from this time on may belong to a job that the server has run.
     Instant start_ends_at{};
     SidePorts side_ports{};
   };
@@ -45,12 +45,14 @@ class PortReview {
     std::string_view reason{};            // This says why `better` is better.
     bool is_serving_closed = false;       // True if the worker no longer listens on the serving port.
     std::vector<std::uint16_t> rivals{};  // This includes `better`.
+    bool has_early_rival = false;         // True if a rival was opened before Options::start_ends_at.
     std::vector<std::uint16_t> worse{};   // The serving port is clearly better than these.
   };
 
   explicit PortReview(const Options& options) : options_(options) {}
 
-  void on_scan(Instant now, const PortScan& scan);
+  /// The scan's new ports were opened at `since` or later.
+  void on_scan(Instant since, const PortScan& scan);
   /// Returns the port to which the two requests should be sent now. A worker with a single candidate gets none.
   [[nodiscard]] std::optional<OpenPort> next_to_ask(Instant now) const;
   void on_answers(Instant now, std::uint16_t port, const PortAnswers& answers);
@@ -68,6 +70,7 @@ class PortReview {
 
   [[nodiscard]] const Known* serving() const;
   [[nodiscard]] bool has_other_purpose(const Known& known) const;
+  [[nodiscard]] bool resembles_side_port(const Known& known) const;
   [[nodiscard]] bool could_serve(const Known& known) const;
   [[nodiscard]] std::string_view why_better(const Known& one, const Known& other) const;
 

@@ -1,6 +1,10 @@
 // PortWatch watches a serving worker (the user's server process) for as long as it serves on a port of its own choice.
 // It does the I/O for task::PortReview, and remembers the other ports of a task's workers for the next start.
 //
+// If the port comes into doubt during the worker's start, a task with a route "withholds" it, which keeps the task out
+// of rotation. That lasts as long as the doubt. The next worker on that port inherits the doubt until its own start is
+// over, because it would otherwise serve there until it opens the other port.
+//
 // While nothing changes, a look costs one query to the kernel. The worker's processes are scanned only after some
 // program has opened or closed a listening socket, and its ports get requests only if it has several candidates.
 #pragma once
@@ -12,6 +16,7 @@
 #include "app/worker/worker_probe.h"
 #include "base/log.h"
 #include "status/task/port_guesses.h"
+#include "status/task/worker_advice.h"
 #include "task/port_review.h"
 
 namespace shoal::app {
@@ -21,7 +26,9 @@ class PortWatch {
   /// `on_better` is asked to move the worker of that generation to the socket. It returns false if it cannot do so now.
   using OnBetter = std::function<bool(std::uint32_t generation, const ServiceSocket& socket)>;
 
-  PortWatch(reactor::Loop& loop, const config::Config& config, Log& log, OnBetter on_better);
+  /// `on_withheld` is called when a look has changed the result of withholds().
+  PortWatch(reactor::Loop& loop, const config::Config& config, Log& log, OnBetter on_better,
+            std::function<void()> on_withheld);
 
   /// Returns true if start() was last called with these values, even if the watch has been stopped since.
   [[nodiscard]] bool has_begun(std::uint32_t generation, std::uint16_t port) const {
@@ -32,6 +39,11 @@ class PortWatch {
   void stop();
   [[nodiscard]] std::uint32_t generation() const { return generation_; }
   [[nodiscard]] const task::SidePorts& side_ports() const { return side_ports_; }
+  [[nodiscard]] bool withholds(std::uint32_t generation, std::uint16_t port) const {
+    return doubt_ && has_begun(generation, port);
+  }
+  /// REQUIRES: withholds() is true.
+  [[nodiscard]] const status::WorkerTrouble& doubt() const { return doubt_->trouble; }
   void describe(status::PortFacts& out) const;
 
  private:
@@ -46,16 +58,26 @@ class PortWatch {
     bool is_from_worse = false;  // This is false if the worker has merely closed the old port.
   };
 
+  struct Doubt {
+    std::vector<std::uint16_t> rivals;
+    status::WorkerTrouble trouble;
+    std::uint32_t generation = 0;  // The worker of this generation has opened the rivals.
+  };
+
   void look();
   void scan();
   void ask(const task::OpenPort& port);
   void on_result();
   void act_on(const task::PortReview::Verdict& verdict);
+  /// Returns true if the task is moving to a better port.
+  [[nodiscard]] bool move(const task::PortReview::Verdict& verdict, bool is_news);
+  void update_doubt(const task::PortReview::Verdict& verdict, bool moves);
 
   reactor::Loop& loop_;
   const config::Config& config_;
   Log& log_;
   OnBetter on_better_;
+  std::function<void()> on_withheld_;
   WorkerProbe root_;
   WorkerProbe metrics_;
   reactor::Timer timer_;
@@ -63,11 +85,14 @@ class PortWatch {
   std::uint16_t port_ = 0;
   ScannedWorker worker_;
   Instant started_{};
+  Instant start_ends_at_{};
+  Instant scanned_at_{};
   std::optional<task::PortReview> review_;
   std::optional<std::uint64_t> listeners_;  // This was the digest of the host's listening sockets at the last scan.
   std::optional<Question> question_;
   std::vector<std::uint16_t> rivals_;
-  Move move_;  // This is the last move that was asked for.
+  std::optional<Doubt> doubt_;  // This concerns `port_`.
+  Move move_;                   // This is the last move that was asked for.
   task::SidePorts side_ports_;
 };
 

@@ -79,7 +79,7 @@ class Worker {
   /// still starting.
   virtual void fill_status(Instant now, std::uint32_t serving, bool is_ready, admin::TaskStatus& out) const = 0;
   /// Returns a mask in which bit i is set if service i is temporarily unavailable because its processes are suspended.
-  /// An attached server that is down sets only bit 0.
+  /// An attached server that is down sets only bit 0, and so does a worker whose port is in doubt.
   [[nodiscard]] virtual std::uint32_t stopped_services() const = 0;
   /// Returns the reason why stopped_services() includes service 0.
   [[nodiscard]] virtual std::string_view why_stopped() const = 0;

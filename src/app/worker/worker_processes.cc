@@ -50,10 +50,12 @@ WorkerProcesses::WorkerProcesses(reactor::Loop& loop, const config::Config& conf
           loop, [this](pid_t pid, const reactor::ExitStatus& status) { on_leader_or_orphan_exit(pid, status); },
           [this](pid_t pid, int signal) { on_child_stopped(pid, signal); }),
       finder_(loop, config, log_, *this),
-      port_watch_(loop, config, log_,
-                  [this](std::uint32_t generation, const ServiceSocket& socket) {
-                    return move_to_better_port(generation, socket);
-                  }),
+      port_watch_(
+          loop, config, log_,
+          [this](std::uint32_t generation, const ServiceSocket& socket) {
+            return move_to_better_port(generation, socket);
+          },
+          [this] { handler_.on_stopped_or_continued(); }),
       stop_watch_(loop, log_, config.task.services.size(), [this] { handler_.on_stopped_or_continued(); }),
       output_(loop, config.worker.log, log, kGenerationsMax),
       group_timer_(loop, [this] { look_for_gone(); }),
@@ -225,6 +227,12 @@ void WorkerProcesses::watch_port(const Generation& generation) {
   if (port_watch_.has_begun(generation.number, port)) return;
   const WorkerFamily family{generation.pid, std::string(generation.mark.view())};
   port_watch_.start(generation.number, scanned_worker(family, ports, new_checks_.advertised), port, generation.since);
+}
+
+bool WorkerProcesses::is_withheld() const {
+  if (ports_ == nullptr) return false;
+  const GenerationPorts& ports = ports_->serving();
+  return !ports.is_gone && port_watch_.withholds(ports.generation, ports.used[0].bound().port);
 }
 
 bool WorkerProcesses::move_to_better_port(std::uint32_t generation, const ServiceSocket& socket) {
@@ -426,7 +434,7 @@ void WorkerProcesses::fill_status(Instant now, std::uint32_t serving, bool is_re
   for (const Generation& generation : generations_) {
     if (generation.exited) continue;
     const bool is_serving = generation.number == serving;
-    const bool is_stopped = generation.pid == stop_watch_.leader() && (stopped_services() & 1U) != 0;
+    const bool is_stopped = generation.pid == stop_watch_.leader() && (stop_watch_.stopped_services() & 1U) != 0;
     const std::string_view state = is_stopped                    ? "stopped"
                                    : is_serving                  ? (is_ready ? "serving" : "running")
                                    : generation.number > serving ? "starting"
@@ -456,8 +464,10 @@ void WorkerProcesses::on_accepts(std::size_t service, task::ReadyBy by) {
   }
   if (!was_ready) return tell_if_ready();
   if (service > 0) return handler_.on_service(watched_, service, true);
+  const bool was_withheld = is_withheld();
   ports_->on_ready(watched_, probed_[0]);
   handler_.on_worker_moved(watched_);
+  if (was_withheld) handler_.on_stopped_or_continued();
 }
 
 /// The first service makes the worker ready. Of a generation beside another one it takes all that the other one serves:

@@ -71,11 +71,15 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
   void fill_status(Instant now, std::uint32_t serving, bool is_ready, admin::TaskStatus& out) const override;
   void signal(std::uint32_t generation, int signal, bool whole_group) override;
   void follow(std::uint32_t generation) override;
-  /// See StopWatch.
-  [[nodiscard]] std::uint32_t stopped_services() const override { return stop_watch_.stopped_services(); }
-  [[nodiscard]] std::string_view why_stopped() const override { return kWorkerStopped; }
+  /// See StopWatch and PortWatch.
+  [[nodiscard]] std::uint32_t stopped_services() const override {
+    return stop_watch_.stopped_services() | (is_withheld() ? 1U : 0U);
+  }
+  [[nodiscard]] std::string_view why_stopped() const override {
+    return is_withheld() ? port_watch_.doubt().seen : kWorkerStopped;
+  }
   [[nodiscard]] std::string_view fix_for_stopped() const override {
-    return "resume it; the task's log names the process";
+    return is_withheld() ? port_watch_.doubt().fix : std::string_view("resume it; the task's log names the process");
   }
   [[nodiscard]] bool takes_sigterm_from(pid_t sender) override;
   void suspect_stop() override { stop_watch_.suspect(); }
@@ -123,6 +127,7 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
   [[nodiscard]] bool has_signaled_launcher(const Generation& generation, const reactor::ExitStatus& status);
   [[nodiscard]] bool start_again();
   void watch_port(const Generation& generation);
+  [[nodiscard]] bool is_withheld() const;
   [[nodiscard]] bool move_to_better_port(std::uint32_t generation, const ServiceSocket& socket);
   [[nodiscard]] std::vector<admin::Guess> guesses() const;
   void on_gone(std::uint32_t generation);

@@ -18,18 +18,6 @@ std::string socket_setting(const std::string& value) { return "worker.socket = \
 /// task.listen alone would make shoal listen on the port, and some servers then take the next free one.
 std::string settings_for(const std::string& port) { return listen_setting(port) + " and " + socket_setting("reserve"); }
 
-admin::Guess ambiguous_guess(std::uint16_t port, const std::vector<std::uint16_t>& rivals) {
-  std::string others;
-  for (const std::uint16_t rival : rivals) others.append(others.empty() ? "" : ", ").append(std::to_string(rival));
-  return {.kind = "own_port",
-          .seen = "shoal guessed that port " + std::to_string(port) +
-                  " is for requests, but the worker has also opened " + others,
-          .cost = "if the guess is wrong, requests reach a port that is not meant for them",
-          .fix = "name the right port with " + listen_setting(std::to_string(rivals.front())) + " or " +
-                 listen_setting(std::to_string(port)) + ", set " + socket_setting("reserve") + kAndRestart,
-          .ambiguous = true};
-}
-
 admin::Guess own_port_guess(const PortFacts& facts) {
   const std::string port = std::to_string(facts.port);
   const std::string origin =
@@ -47,8 +35,8 @@ admin::Guess own_port_guess(const PortFacts& facts) {
                 ", and will again when the whole task restarts";
   }
   if (facts.rivals.empty()) return out;
-  admin::Guess ambiguous = ambiguous_guess(facts.port, facts.rivals);
-  if (facts.stops_first) ambiguous.cost.append("; ").append(kStopsFirst);
+  admin::Guess ambiguous = ambiguous_guess(facts.port, facts.rivals, facts.is_withheld);
+  if (facts.stops_first && !facts.is_withheld) ambiguous.cost.append("; ").append(kStopsFirst);
   return ambiguous;
 }
 
@@ -76,6 +64,19 @@ admin::Guess second_start_guess(const PortFacts& facts) {
 
 }  // namespace
 
+admin::Guess ambiguous_guess(std::uint16_t port, const std::vector<std::uint16_t>& rivals, bool is_withheld) {
+  std::string others;
+  for (const std::uint16_t rival : rivals) others.append(others.empty() ? "" : ", ").append(std::to_string(rival));
+  return {.kind = "own_port",
+          .seen = "shoal guessed that port " + std::to_string(port) +
+                  " is for requests, but the worker has also opened " + others,
+          .cost = is_withheld ? "the task serves neither port"
+                              : "if the guess is wrong, requests reach a port that is not meant for them",
+          .fix = "name the right port with " + listen_setting(std::to_string(rivals.front())) + " or " +
+                 listen_setting(std::to_string(port)) + ", set " + socket_setting("reserve") + kAndRestart,
+          .ambiguous = true};
+}
+
 std::vector<admin::Guess> guesses_of(const PortFacts& facts) {
   std::vector<admin::Guess> out;
   if (facts.source == task::PortSource::kOwn) out.push_back(own_port_guess(facts));
@@ -90,9 +91,10 @@ std::vector<admin::Guess> guesses_of(const PortFacts& facts) {
   return out;
 }
 
-void say_port_is_in_doubt(Log& log, std::uint16_t port, const std::vector<std::uint16_t>& rivals) {
-  const admin::Guess guess = ambiguous_guess(port, rivals);
-  log.warn("the worker's port is in doubt", {{"port", port}, {"reason", guess.seen}, {"fix", guess.fix}});
+void say_port_is_in_doubt(Log& log, std::uint16_t port, const std::vector<std::uint16_t>& rivals, bool is_withheld) {
+  const admin::Guess guess = ambiguous_guess(port, rivals, is_withheld);
+  log.write(is_withheld ? LogLevel::kError : LogLevel::kWarn, "the worker's port is in doubt",
+            {{"port", port}, {"reason", guess.seen + "; " + guess.cost}, {"fix", guess.fix}});
 }
 
 void say_second_start(Log& log, SecondStartCause cause) {

@@ -87,6 +87,25 @@ TEST_CASE("a side port that opens later takes no requests") {
   CHECK(outcome({local(9000, kPage), open(8080, kPage, 77)}, true, Instant{} + 1h) == "doubt");
 }
 
+TEST_CASE("an exporter raises no doubt, even while the serving port fails or is silent") {
+  for (const PortAnswers& answers : {PortAnswers{Protocol::kHttp, 500}, {Protocol::kSilent}}) {
+    CHECK(outcome({local(9000, answers), open(9100, kExporter)}) == "stay");
+  }
+  // An API that exports metrics looks the same.
+  CHECK(outcome({local(9000, kAdminPage), open(9100, kExporter)}) == "doubt");
+}
+
+TEST_CASE("a rival is early if it opens during the start, and for as long as it stays open") {
+  const std::vector<Server> both = {local(9000, kPage), local(9001, kPage)};
+  PortReview review = review_of(9000);
+  look(review, both, Instant{} + 59s);
+  look(review, both, Instant{} + 1h);
+  CHECK(review.verdict().has_early_rival);
+  look(review, {both[0]}, Instant{} + 2h);
+  CHECK(look(review, both, Instant{} + 3h) == "doubt");
+  CHECK(!review.verdict().has_early_rival);
+}
+
 TEST_CASE("a port that is still starting is asked again, but not forever") {
   PortReview review = review_of(9000);
   CHECK(look(review, {local(9000, kPage), open(8080, {Protocol::kHttp, 503})}) == "doubt");

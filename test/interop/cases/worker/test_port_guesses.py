@@ -6,9 +6,11 @@ import pathlib
 import signal
 import subprocess
 
-from rig import PYTHON, check, etcd, free_port, hold_true, test, wait_until
+from rig import PYTHON, check, etcd, free_port, hold_true, http_get, test, wait_until
+from rig.cli.doctor import doctor as findings_of_host
 from rig.clients import Load
 from rig.port_site import PORT_WORKER, Site, starts_of
+from rig.rented_server import RentedServer
 
 
 def guesses_of(task):
@@ -78,6 +80,59 @@ def test_a_later_port_takes_no_requests_and_doctor_objects_only_to_a_doubt(scene
     check(finding["severity"] == "info" and "a broken release" in finding["matters"], f"doctor says {finding}")
     setting = f'task.listen = "{site.port("gauges")}"'
     check(setting in tasks["gauges"].command("status"), "status does not name the setting")
+
+
+def routed_site(scene, tasks):
+    """Starts a proxy, and a task with the route NAME.test for each entry {NAME: (flags, steps)}. The task `warns`
+    does not refuse unsafe ports. Returns the tasks' logs, and a function that gives a page's first word, or None."""
+    host = RentedServer(scene)
+    host.start("proxy", "proxy", "--local", "--proxy-http", "8080")
+    variables = {"warns": {"SHOAL_TASK_REFUSE_UNSAFE_PORT": "false"}}
+    logs = {name: host.start(name, "task", "--local", "--node", name, "--route", f"{name}.test", *flags, "--", PYTHON,
+                             PORT_WORKER, *steps, **variables.get(name, {})) for name, (flags, steps) in tasks.items()}
+    host.wait_serving(len(tasks))
+
+    def page(name):
+        answer = host.client.get(f"{name}.test/")
+        return answer.body.split()[0] if answer.status == 200 else None
+    return logs, page
+
+
+@test(seconds=150)
+def test_a_routed_task_serves_neither_port_while_its_guess_is_in_doubt(scene):
+    gate, end = pathlib.Path(scene.path("gate")), pathlib.Path(scene.path("end"))
+    logs, page = routed_site(scene, {
+        "doubt": (["--restart", "always"], ["first@9001", f"wait:{gate}", "second@9002"]),
+        "closes": ([], ["first@9011", f"wait:{gate}", "second@9012", f"wait:{end}", "close:second"]),
+        "moves": ([], ["first@9021", f"wait:{gate}", "second@9022", f"wait:{end}", "third@PORT"]),
+        "gauges": ([], ["first@9031", f"wait:{gate}", "gauges@9032"]),
+        "named": (["--listen", "9042", "--worker-socket", "reserve"], ["admin@9041", "first@9042"]),
+        "warns": ([], ["first@9051", f"wait:{gate}", "second@9052"])})
+    gate.touch()
+    for name in ("doubt", "closes", "moves"):
+        wait_until(lambda n=name: page(n) is None, 30, f"the end of the service of {name}")
+    logs["doubt"].wait_for("port is in doubt.*serves neither.*--listen 9002 or --listen 9001", 5)
+    logs["warns"].wait_for("port is in doubt", 20)
+    [finding] = [one for one in findings_of_host() if one["node"] == "doubt"]
+    check(finding["severity"] == "error" and "--listen 9002" in finding["fix"], f"doctor says {finding}")
+    end.touch()
+    wait_until(lambda: (page("closes"), page("moves")) == ("first", "third"), 40, "the end of both doubts")
+    check([page(name) for name in ("gauges", "named", "warns")] == ["first"] * 3, "a task without a doubt is out")
+    gate.unlink()
+    os.kill(int(http_get(9001)[2].split()[1]), signal.SIGKILL)
+    wait_until(lambda: logs["doubt"].count("worker ready") == 2, 30, "the next worker")
+    hold_true(lambda: page("doubt") is None, 3, "no service on the doubtful port after a restart")
+
+
+@test(seconds=120)
+def test_a_routed_task_keeps_its_port_if_another_opens_after_the_start(scene):
+    gate = pathlib.Path(scene.path("gate"))
+    logs, page = routed_site(scene, {
+        "late": (["--worker-ready-timeout", "12s"], ["first@9001", f"wait:{gate}", "second@9002"])})
+    hold_true(lambda: page("late") == "first", 10, "the service, until worker.ready_timeout is over")
+    gate.touch()
+    logs["late"].wait_for("port is in doubt", 20)
+    hold_true(lambda: page("late") == "first", 3, "the service")
 
 
 @test(seconds=60)
