@@ -394,6 +394,7 @@ struct Service {
   std::vector<std::string> written_options{};
   Protocol protocol = Protocol::kHttp1;
   bool has_bare_port = false;  // `listen` was written without an address, so shoal chooses the address.
+  bool names_all_addresses = false;  // `listen` was written with 0.0.0.0 or [::], so shoal closes the port nowhere.
 
   [[nodiscard]] bool speaks_http2() const { return protocol == Protocol::kHttp2; }
   [[nodiscard]] bool speaks_tls() const { return protocol == Protocol::kHttps; }
@@ -406,6 +407,7 @@ struct Task {
   Service unnamed;                // The loader collects here what else [task] says of that service. Read `services`.
   Endpoint listen;                // The first service's.
   std::uint32_t weight = 0;       // 1 to 256; of a service that has none of its own.
+  bool refuses_unsafe_port = true;
   bool adaptive_weight = false;
   Duration warm_up{};  // 0 = none.
   bool backup = false;

@@ -130,8 +130,11 @@ std::string set_variables(const Setting&, const Words& words, const Destination&
 }
 
 std::string set_listen(const Setting&, const Words& words, const Destination& to) {
-  to.config.task.unnamed.has_bare_port = is_bare_port(words[0]);
-  return read_listen(words[0], to.config.task.listen);
+  Task& task = to.config.task;
+  std::string wrong = read_listen(words[0], task.listen);
+  task.unnamed.has_bare_port = is_bare_port(words[0]);
+  task.unnamed.names_all_addresses = !task.unnamed.has_bare_port && task.listen.addr.is_unspecified();
+  return wrong;
 }
 
 std::string set_check(const Setting& setting, const Words& words, const Destination& to) {
@@ -523,7 +526,7 @@ constexpr Setting kWrittenRows[] = {
      .apply = &set_text<&check_file_path, &Config::proxy, &Proxy::roots_file>,
      .reload = &reload_field<&Config::proxy, &Proxy::roots_file>},
     {.key = "proxy.trusted", .type = Type::kList, .concerns = Concerns::kProxy, .unit = "CIDR", .otherwise = "none",
-     .example = "[\"10.0.0.0/16\"]", .help = "Load balancers whose X-Forwarded headers are kept.", .most = 64,
+     .example = "[\"10.0.0.0/16\"]", .help = "Load balancers that may name the client and its scheme.", .most = 64,
      .apply = &set_list<&read_cidr, &Config::proxy, &Proxy::trusted>},
     {.key = "proxy.proxy_protocol", .type = Type::kChoice, .concerns = Concerns::kProxy, .unit = kFalseOrTrue,
      .fallback = "false", .example = "true", .help = "Connections from proxy.trusted begin with a PROXY protocol header.",
@@ -626,8 +629,13 @@ constexpr Setting kWrittenRows[] = {
      .help = "What HAProxy speaks to the worker: h2 is for gRPC, and https for a worker with TLS.",
      .apply = &set_choice<&Service::protocol>},
     {.key = "task.listen", .flag = "--listen", .concerns = Concerns::kTask, .scope = SettingScope::kService,
-     .unit = "[ADDRESS:]PORT", .fallback = "0.0.0.0:0", .example = "\"0.0.0.0:8080\"",
-     .help = "The service's port, with or without an address; port 0 picks a free port.", .apply = &set_listen},
+     .unit = "[ADDRESS:]PORT", .fallback = "0", .example = "\"0.0.0.0:8080\"",
+     .help = "The service's port; 0 picks a free one. With 0.0.0.0, it stays open on public addresses.",
+     .apply = &set_listen},
+    {.key = "task.refuse_unsafe_port", .type = Type::kChoice, .concerns = Concerns::kTask, .unit = kFalseOrTrue,
+     .fallback = "true", .example = "false",
+     .help = "Do not serve a route on a port in doubt, or a protected one on a port that cannot be closed.",
+     .apply = &set_read<&read_bool, &Config::task, &Task::refuses_unsafe_port>},
     {.key = "task.attach", .flag = "--attach", .concerns = Concerns::kTask, .unit = "[ADDRESS:]PORT",
      .otherwise = "start a worker", .example = "\"9000\"",
      .help = "Attach to a server listening here, instead of running a command.",

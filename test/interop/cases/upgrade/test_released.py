@@ -17,7 +17,7 @@ SAID_OTHERWISE = {"task.drain_timeout"}
 # relied on `pass` to get its listening socket from shoal also gets that socket with `auto`.
 WIDENED = {"worker.socket": {"pass": "auto"}}
 # These defaults were unsafe, and CHANGELOG.md says how to get the former behaviour.
-CLOSED = {"gossip.public_needs_key": {"false": "true", False: True},
+CLOSED = {"gossip.public_needs_key": {"false": "true"}, "task.listen": {"0.0.0.0:0": "0"},
           "gossip.allow": {"all addresses": "with a key, all addresses; without, private addresses, this host's and "
                                             "the seeds'"}}
 
