@@ -61,7 +61,7 @@ _shoal() {
         '--etcd-endpoints[etcd v3 endpoints; https\:// for TLS.]:value:_files' \
         '--etcd-key-file[The client certificate'\''s private key.]:value:_files' \
         '--etcd-password-file[File containing the password of etcd.user.]:value:_files' \
-        '--etcd-prefix[Key prefix for servers; a task appends its node name.]:value:_files' \
+        '--etcd-prefix[Folder of the servers'\'' keys; a task adds its node name.]:value:_files' \
         '--etcd-ttl[Lease TTL\: how long a dead task'\''s key remains.]:value:_files' \
         '--etcd-user[User for etcd authentication.]:value:_files' \
         '--etcd-value[Value format\: IP\:PORT, or JSON with backend, weight, state and tags.]:value:(address json)' \
@@ -88,7 +88,7 @@ _shoal() {
         '--health-min-proxies[HAProxies that must have the task in rotation before shoal health first passes; 0\: readiness suffices.]:value:_files' \
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
         '*--join[Addresses of members (seeds) through which to join the cluster.]:value:_files' \
-        '--listen[The service'\''s port, with or without an address; port 0 picks a free port.]:value:_files' \
+        '--listen[The service'\''s port; 0 picks a free one. With 0.0.0.0, it stays open on public addresses.]:value:_files' \
         '--local[For one machine\: gossip and a task'\''s listener stay on loopback, and a task needs no --join.]:value:(false true)' \
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
@@ -111,6 +111,7 @@ _shoal() {
         '--task-attach-timeout[Time for an attached server to become ready; then the task exits 75.]:value:_files' \
         '--task-backup[Get requests only while no other server can.]:value:(false true)' \
         '--task-drain-on[Signals that start a drain, besides SIGTERM and SIGINT.]:value:_files' \
+        '--task-refuse-unsafe-port[Do not serve a route on a port in doubt, or a protected one on a port that cannot be closed.]:value:(false true)' \
         '--token-file[File with the token, instead of SHOAL_TOKEN.]:value:_files' \
         '--trust-dir[Directory for the secret, the gossip key and the list of tokens; a task remembers its proxies there.]:value:_files' \
         '--warm-up[How long a new worker gets only as many requests as it keeps up with.]:value:_files' \
@@ -168,7 +169,7 @@ _shoal() {
         '--etcd-endpoints[etcd v3 endpoints; https\:// for TLS.]:value:_files' \
         '--etcd-key-file[The client certificate'\''s private key.]:value:_files' \
         '--etcd-password-file[File containing the password of etcd.user.]:value:_files' \
-        '--etcd-prefix[Key prefix for servers; a task appends its node name.]:value:_files' \
+        '--etcd-prefix[Folder of the servers'\'' keys; a task adds its node name.]:value:_files' \
         '--etcd-user[User for etcd authentication.]:value:_files' \
         '--gossip-enabled[Enable gossip; if false, discovery uses etcd only.]:value:(false true)' \
         '--gossip-label[Members with different labels ignore each other; serf agents have none.]:value:_files' \
@@ -233,7 +234,7 @@ _shoal() {
         '--proxy-proxy-protocol[Connections from proxy.trusted begin with a PROXY protocol header.]:value:(false true)' \
         '--proxy-roots-file[Private CAs that clients trust, for shoal'\''s own checks.]:value:_files' \
         '*--proxy-routes[Routes that win over those of tasks.]:value:_files' \
-        '*--proxy-trusted[Load balancers whose X-Forwarded headers are kept.]:value:_files' \
+        '*--proxy-trusted[Load balancers that may name the client and its scheme.]:value:_files' \
         '--require-token[Obey only tasks and commands that have a token from shoal token.]:value:(false true)' \
         '--rpc-bind[serf RPC address; requires rpc.auth_key unless on loopback.]:value:_files' \
         '--snapshot-dir[Directory for <role>.snapshot, serf'\''s file for rejoining after a restart.]:value:_files' \
@@ -258,7 +259,7 @@ _shoal() {
         '--etcd-endpoints[etcd v3 endpoints; https\:// for TLS.]:value:_files' \
         '--etcd-key-file[The client certificate'\''s private key.]:value:_files' \
         '--etcd-password-file[File containing the password of etcd.user.]:value:_files' \
-        '--etcd-prefix[Key prefix for servers; a task appends its node name.]:value:_files' \
+        '--etcd-prefix[Folder of the servers'\'' keys; a task adds its node name.]:value:_files' \
         '--etcd-user[User for etcd authentication.]:value:_files' \
         '--gossip-enabled[Enable gossip; if false, discovery uses etcd only.]:value:(false true)' \
         '--gossip-label[Members with different labels ignore each other; serf agents have none.]:value:_files' \

@@ -11,7 +11,7 @@ namespace shoal::config {
 namespace {
 
 constexpr std::string_view kOwnPrefix = "shoal_";
-constexpr std::size_t kNameBytesMax = 128;
+constexpr std::size_t kVariableNameBytesMax = 128;
 /// A name shorter than this is one slip away from many words, as `bind` is from `bin`.
 constexpr std::size_t kDistinctNameSize = 5;
 
@@ -47,7 +47,7 @@ bool is_misplaced(std::string_view name, const Setting& setting) {
 }  // namespace
 
 std::string meant_variable(std::string_view name, std::string_view value) {
-  if (name.size() > kNameBytesMax) return {};
+  if (name.size() > kVariableNameBytesMax) return {};
   const std::string plain = plain_name(name);
   const bool has_prefix = plain.starts_with(kOwnPrefix);
   // People switch a variable off by putting a letter in front of it.

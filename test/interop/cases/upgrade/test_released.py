@@ -20,6 +20,8 @@ WIDENED = {"worker.socket": {"pass": "auto"}}
 CLOSED = {"gossip.public_needs_key": {"false": "true"}, "task.listen": {"0.0.0.0:0": "0"},
           "gossip.allow": {"all addresses": "with a key, all addresses; without, private addresses, this host's and "
                                             "the seeds'"}}
+# This warning is gone, because shoal now prevents what it warned of.
+RETIRED_EVENTS = {"a route exposes the protected pages of another"}
 
 
 def default_today(key, released_default):
@@ -125,6 +127,7 @@ def test_each_released_answer_and_log_line_has_its_fields(scene, commit):
 @test(seconds=20)
 def test_the_log_has_each_event_of_the_release(scene, commit):
     gone = set(offer.released(commit)["events"]) - documents.events_of(documents.text_of("docs/reference/log.md"))
+    gone -= RETIRED_EVENTS
     check(not gone, f"docs/reference/log.md of the release says that events stay, and had {gone}")
 
 

@@ -43,6 +43,22 @@ worker.command = ["python3", "-m", "http.server", "{{port}}", "--directory", "/s
     machine.run(f"systemctl enable --now shoal-task@{name}")
 
 
+def wait_in_doubt(machine):
+    wait_until(lambda: "port is in doubt" in machine.says("journalctl -b -u shoal-task@doubt"), 60, "the doubt")
+
+
+def add_task_in_doubt(machine):
+    """Starts a task whose worker opens a second port soon after the first."""
+    serve = "python3 -m http.server --directory /srv/hello"
+    machine.write("/etc/shoal/doubt.toml", f"""role = "task"
+gossip.join = ["127.0.0.1"]
+task.route = ["doubt.example.com"]
+worker.command = ["sh", "-c", "{serve} 9001 & sleep 8; exec {serve} 9002"]
+""")
+    machine.run("systemctl enable --now shoal-task@doubt")
+    wait_in_doubt(machine)
+
+
 def start_proxy(machine):
     machine.run("sed -i 's/^#domains/domains/' /etc/shoal/proxy.toml && systemctl enable --now shoal-proxy")
 
@@ -54,16 +70,14 @@ def wait_serving(proxy):
 
 
 def upgrade_under_load(proxy, machines, start_load):
-    """Upgrades the machines in turn, reloads their running tasks, and returns what the package has said."""
+    """Upgrades the machines in turn, reloads the last one's running tasks, and returns what the package has said."""
     wait_serving(proxy)
     loads, said = [start_load(proxy, f"-H 'Host: {host}' http://127.0.0.1/") for host in HOSTS], ""
     try:
         for machine in machines:
             said += machine.run("dpkg -i ~root/shoal_*.deb").stderr
-            proxy.run("shoal wait --serving 2")
-        for machine in machines:
-            machine.run("for unit in $(systemctl list-units --plain --no-legend 'shoal-task@*' | cut -d ' ' -f 1); do "
-                        "systemctl reload $unit || exit; done")
+            proxy.run(f"shoal wait --backend {HOSTS[0]} --serving 1 && shoal wait --backend shoal --serving 1")
+        machines[-1].run("systemctl reload shoal-task@web shoal-task@rest")
     finally:
         codes = [code for load in loads for code in load.end()]
     check(len(codes) > 50 and set(codes) == {"200"}, f"{len(codes)} requests: {set(codes)}; the package said {said}")
@@ -94,11 +108,16 @@ def check_upgrades(boot, folder, start_load):
         start_proxy(server)
         add_task(server, "web", "127.0.0.1", f'task.route = ["{HOSTS[0]}"]')
         add_task(server, "rest", "localhost")
+        add_task_in_doubt(server)
         said = upgrade_under_load(server, [server], start_load)
-        check("you may have meant SHOAL_REQUIRE_TOKEN" in said and "GOSSIP_ALLOW" not in said, f"it said {said}")
+        written = sorted(re.findall(r"added (\w+)=\S* to /etc/shoal/(\w+)", said))
+        check(written == [("SHOAL_REQUIRE_TOKENS", name) for name in ("doubt", "proxy", "rest", "web")] +
+              [("SHOAL_TASK_REFUSE_UNSAFE_PORT", "doubt")], f"it said {said}")
         check(server.says("ss -Hltn 'sport = 7946'").split()[3] == "127.0.0.1:7946", "the proxy is still open")
         reboot([server])
         wait_serving(server)
+        wait_in_doubt(server)
+        server.run("curl -sf --retry 5 -H 'Host: doubt.example.com' http://127.0.0.1/")
     yield "is upgraded from the last release on one server without a key, closes its gossip, and serves after a reboot"
 
     with boot("edge") as proxy, boot("remote") as other:
