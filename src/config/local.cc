@@ -117,7 +117,6 @@ void settle_keyless_gossip(Loaded& loaded) {
   if (names_network) return;
   gossip.bind.addr = IpAddress::v4(127, 0, 0, 1);
   gossip.is_loopback_by_default = true;
-  derive(loaded, "gossip.bind", "127.0.0.1");
 }
 
 }  // namespace shoal::config

@@ -112,12 +112,15 @@ bool shown(const Setting& setting, const Loaded& loaded) {
 }  // namespace
 
 std::string unset_text(const Setting& setting, const Loaded& loaded) {
-  if (setting.key == "gossip.allow" && loaded.config.gossip.bind.addr.is_loopback()) return "this host's addresses";
+  if (setting.key == "gossip.allow" && loaded.config.node.local) return "this host's addresses";
   for (const Given& value : loaded.derived) {
     if (value.setting == &setting && setting.key.starts_with("gossip.")) return value.words[0];
   }
   for (const RoleDefault& own : kRoleDefaults) {
-    if (own.key == setting.key && own.role == loaded.config.role_as_written()) return std::string(own.text);
+    if (own.key != setting.key || own.role != loaded.config.role_as_written()) continue;
+    constexpr std::string_view kWildcard = "0.0.0.0";
+    const bool is_on_loopback = own.text.starts_with(kWildcard) && loaded.config.gossip.is_loopback_by_default;
+    return is_on_loopback ? "127.0.0.1" + std::string(own.text.substr(kWildcard.size())) : std::string(own.text);
   }
   return std::string(setting.otherwise);
 }

@@ -19,8 +19,8 @@ bool is_bridge(const Interface& one) {
   return one.name.starts_with("docker") || one.name.starts_with("br-") || one.name.starts_with("veth");
 }
 
-/// Returns true if the announced address has to suit gossip's socket. A task that is found through etcd needs an address
-/// for other machines even if its gossip stays on loopback for lack of a key.
+/// Returns true if the announced address has to suit gossip's socket. A task that is found through etcd needs an
+/// address for other machines even if its gossip stays on loopback for lack of a key.
 bool follows_gossip(const config::Config& config) {
   const bool is_found_by_etcd = config.role == config::Role::kTask && !config.etcd.endpoints.empty();
   return config.gossip.enabled && !(is_found_by_etcd && config.gossip.is_loopback_by_default);
