@@ -39,9 +39,9 @@ void AdmissionDriver::apply() {
   runner_.node().set_allow(ranges);
 
   const std::optional<admin::Finding> found = admission_.exposure();
-  const auto severity = found ? std::optional(found->severity.value()) : std::nullopt;
-  if (std::exchange(logged_severity_, severity) == severity || !found) return;
-  if (severity == admin::kError) {
+  const std::string seen = found ? found->seen : "";
+  if (std::exchange(logged_, seen) == seen || !found) return;
+  if (found->severity == admin::kError) {
     log_.warn("gossip is open to strangers",
               {{"reason", found->seen}, {"impact", found->matters}, {"fix", found->fix}});
   } else {

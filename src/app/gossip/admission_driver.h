@@ -2,11 +2,10 @@
 // the node. It logs who can join without a key, at the start and whenever that changes.
 #pragma once
 
-#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
-#include "admin/findings.h"
 #include "app/gossip/node_runner.h"
 #include "base/log.h"
 #include "config/config.h"
@@ -36,7 +35,7 @@ class AdmissionDriver {
   NodeRunner& runner_;
   gossip::Admission admission_;
   bool is_started_ = false;
-  std::optional<admin::Severity> logged_severity_;  // This is empty if there was nothing to report.
+  std::string logged_;  // This is what the last finding has seen, or empty if there was none.
 };
 
 }  // namespace shoal::app
