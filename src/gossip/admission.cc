@@ -60,10 +60,11 @@ bool Admission::on_seed(std::string_view seed, std::span<const Endpoint> address
 bool Admission::is_for_this_host() const {
   const config::Gossip& gossip = config_.gossip;
   if (!gossip.allow.empty()) return false;
-  // A node advertises loopback of its own accord if its seeds listen only there. Its wildcard socket must not become a
-  // way into their cluster.
+  // A wildcard socket must not become a way into a cluster that is on loopback. A node has followed its seed there,
+  // unless it has started before that seed.
   const bool follows_local_seed = !gossip.has_key() && gossip.bind.addr.is_unspecified() &&
-                                  gossip.advertise.kind == config::Advertise::Kind::kAuto && advertised_.is_loopback();
+                                  gossip.advertise.kind == config::Advertise::Kind::kAuto &&
+                                  (advertised_.is_loopback() || has_local_sidecar_);
   return config_.node.local || gossip.is_loopback_by_default || follows_local_seed;
 }
 

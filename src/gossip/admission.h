@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "admin/findings.h"
@@ -31,6 +32,10 @@ class Admission {
   /// Records the present addresses of an entry of gossip.join, and returns true if ranges() may have changed. An
   /// address that is no longer a seed's stays admitted while a member has it, because that member may still be serving.
   [[nodiscard]] bool on_seed(std::string_view seed, std::span<const Endpoint> addresses, const HasMember& has_member);
+  /// Records the address of a live sidecar that a task has learnt of, and returns true if ranges() may have changed.
+  [[nodiscard]] bool on_sidecar(const IpAddress& address) {
+    return std::exchange(has_local_sidecar_, address.is_loopback()) != address.is_loopback();
+  }
 
   /// Returns the ranges in which members may have their addresses. An empty list admits every address.
   [[nodiscard]] std::vector<Cidr> ranges() const;
@@ -53,6 +58,7 @@ class Admission {
   const config::Config& config_;
   std::vector<IpAddress> host_;
   IpAddress advertised_;
+  bool has_local_sidecar_ = false;  // True if the sidecar that was last heard of advertises loopback.
   std::vector<SeedAddress> seeds_;  // Only public addresses are kept, because the others need no admission.
 };
 

@@ -30,7 +30,8 @@ bool follows_gossip(const config::Config& config) {
 
 Reach reach_of(const config::Config& config) {
   const bool is_task = config.role == config::Role::kTask;
-  const Reach gossip = follows_gossip(config) ? reach_of(config.gossip.bind.addr) : Reach{.v4 = true, .v6 = true};
+  const bool is_bound = config.gossip.enabled && !config.gossip.is_loopback_by_default;
+  const Reach gossip = is_bound ? reach_of(config.gossip.bind.addr) : Reach{.v4 = true, .v6 = true};
   if (!is_task) return gossip;
   const Reach service = reach_of(config.task.listen.addr);
   const Reach common{.v4 = gossip.v4 && service.v4, .v6 = gossip.v6 && service.v6};

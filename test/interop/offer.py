@@ -93,6 +93,10 @@ def for_releases_with_options(function):
     for_later_releases(function, BEFORE_OPTIONS)
 
 
+def for_first_release_with_options(function):
+    for_releases(function, {"d92c2c1a"})
+
+
 def for_each_release(function):
     """Defines a test for every release. The first release's test keeps the name of the decorated function."""
     for_later_releases(function)

@@ -33,6 +33,11 @@ void AdmissionDriver::on_seed(std::string_view seed, std::span<const Endpoint> a
   if (is_started_ && admission_.on_seed(seed, addresses, has_member)) apply();
 }
 
+void AdmissionDriver::on_member_alive(const serf::Member& member) {
+  const bool is_own_sidecar = config_.role == config::Role::kTask && member.role() == MemberRole::kSidecar;
+  if (is_started_ && is_own_sidecar && admission_.on_sidecar(member.endpoint().addr)) apply();
+}
+
 void AdmissionDriver::apply() {
   swim::AllowedRanges ranges;
   for (const Cidr& range : admission_.ranges()) ranges.push_back(range);

@@ -24,6 +24,7 @@ class AdmissionDriver {
   /// Call this when the settings or the advertised address have changed.
   void update(const IpAddress& advertised);
   void on_seed(std::string_view seed, std::span<const Endpoint> addresses);
+  void on_member_alive(const serf::Member& member);
 
   [[nodiscard]] const gossip::Admission& admission() const { return admission_; }
 

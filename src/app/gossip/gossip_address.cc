@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "config/private_ranges.h"
 #include "gossip/own_address.h"
 #include "reactor/net/tcp_table.h"
 #include "reactor/system.h"
@@ -131,8 +132,7 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
     // A sidecar that uses only etcd needs no such exception, because it never publishes its address.
     // Staying on loopback also makes the sidecar accept servers with loopback addresses, as a one-machine setup needs.
     const bool may_stay_local = config_.etcd.endpoints.empty() || config_.role == config::Role::kSidecar;
-    const bool seeds_hide = may_stay_local && !peers.empty() && peers.front().addr.is_loopback() &&
-                            gossip::listen_on_loopback_alone(peers, listeners_here());
+    const bool seeds_hide = may_stay_local && !peers.empty() && peers.front().addr.is_loopback() && hide(peers);
     addr = route_address(peers, seeds_hide);
     source = Tracker::source_of(addr, peers, seeds_hide);
   }
@@ -154,6 +154,22 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
     log_.info("gossip is off", {{"own_addr", to_text(advertised().addr)}});
   }
   std::exchange(ready_, nullptr)();
+}
+
+/// Returns true if the peers, which are on this host, listen only on loopback. Without a key that is their default, so
+/// a task that starts first expects it, rather than open its ports on a public address.
+bool GossipAddress::hide(std::span<const Endpoint> peers) const {
+  const std::vector<Endpoint> listeners = listeners_here();
+  const auto is_peer = [peers](const Endpoint& one) { return one.port == peers.front().port; };
+  if (std::any_of(listeners.begin(), listeners.end(), is_peer))
+    return gossip::listen_on_loopback_alone(peers, listeners);
+  return config_.role == config::Role::kTask && !config_.gossip.has_key() &&
+         config::is_public(route_address(peers, false));
+}
+
+IpAddress GossipAddress::host_address() const {
+  const IpAddress routed = config_.gossip.is_loopback_by_default ? route_address({}, false) : IpAddress();
+  return routed.empty() ? advertised().addr : routed;
 }
 
 IpAddress GossipAddress::interface_address() const {

@@ -47,6 +47,8 @@ class GossipAddress {
   [[nodiscard]] bool check(const serf::Node& node, bool has_sidecar);
 
   [[nodiscard]] const Endpoint& advertised() const { return tracker_.advertised(); }
+  /// Returns the address that this node would advertise if its gossip were not on loopback by default.
+  [[nodiscard]] IpAddress host_address() const;
   /// Returns an error message if the host has lost the advertised address, and an empty string otherwise.
   [[nodiscard]] const std::string& unreachable() const { return unreachable_; }
 
@@ -54,6 +56,7 @@ class GossipAddress {
   using Tracker = serf::AddressTracker;
 
   void choose(std::span<const Endpoint> peers);
+  [[nodiscard]] bool hide(std::span<const Endpoint> peers) const;
   /// Returns this host's address on the interface or network named in gossip.advertise, or an empty address.
   [[nodiscard]] IpAddress interface_address() const;
   [[nodiscard]] IpAddress route_address(std::span<const Endpoint> towards, bool seeds_hide) const;

@@ -318,6 +318,7 @@ void GossipDriver::give_member(const serf::MemberEvent& event) {
     const bool gone =
         member == nullptr || member->status == serf::Status::kLeft || member->status == serf::Status::kFailed;
     if (alive) snapshot_.on_member_alive(event.name.view(), member->destination());
+    if (alive) admission_.on_member_alive(*member);
     if (alive) troubles_.on_member_alive(event, member->endpoint());
     if (gone) troubles_.on_member_gone(event.name.view());
     if (gone) snapshot_.on_member_gone(event.name.view());

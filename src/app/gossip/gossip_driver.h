@@ -200,6 +200,7 @@ class GossipDriver final {
   [[nodiscard]] std::uint16_t bound_port() const { return runner_.bound().port; }
   /// Port 0 where gossip is off.
   [[nodiscard]] const Endpoint& advertise() const { return address_.advertised(); }
+  [[nodiscard]] IpAddress host_address() const { return address_.host_address(); }
   /// Why the others cannot reach this node at the address that they are told; empty when nothing is known against it.
   [[nodiscard]] const std::string& unreachable() const { return address_.unreachable(); }
   [[nodiscard]] bool started() const { return runner_.started(); }

@@ -255,8 +255,8 @@ Result<void> check_replacement(const config::Loaded& loaded, bool has_settings_f
   }
   if (!is_closed_to_strangers(config.gossip) && reactor::owner_of(proxy::Files(config.proxy.dir).closed_mark)) {
     return Error{config::kExitBadSettings,
-                 "--replace would open gossip to other machines without a key; give the last proxy's --local or gossip "
-                 "key, or stop that proxy and start this one without --replace"};
+                 "--replace would drop the last proxy's --local or gossip key; give it again, or stop that proxy and "
+                 "start this one without --replace"};
   }
   if (Result<void> stays = check_https_stays(loaded, has_settings_file); !stays.ok()) return stays;
   // Without a running HAProxy, as after a boot, no client can lose its port.

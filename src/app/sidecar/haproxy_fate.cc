@@ -7,12 +7,7 @@
 
 namespace shoal::app {
 
-void HaproxyFate::start(const config::Config& config, IpAddress own_address) {
-  const config::Haproxy& haproxy = config.haproxy;
-  // A HAProxy stays the same when its sidecar gets a key or a seed, and so leaves loopback.
-  if (config.gossip.is_loopback_by_default) {
-    if (const auto routed = reactor::default_route_addresses(); !routed.empty()) own_address = routed.front();
-  }
+void HaproxyFate::start(const config::Haproxy& haproxy, const IpAddress& own_address) {
   // Hosts may share a name, and without gossip they may all advertise a loopback address, so the hash has both.
   std::string site = reactor::hostname().append(" ").append(to_text(own_address).view());
   for (const config::RuntimeSocket& socket : haproxy.sockets) site.append(" ").append(socket.text);

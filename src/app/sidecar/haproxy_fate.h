@@ -12,7 +12,7 @@ namespace shoal::app {
 class HaproxyFate {
  public:
   /// Identifies the HAProxy by this host and by the sockets in `haproxy`. Call this before mark().
-  void start(const config::Config& config, IpAddress own_address);
+  void start(const config::Haproxy& haproxy, const IpAddress& own_address);
   /// Records that a HAProxy has closed its socket, or that nobody listens there.
   void on_haproxy_missed() { was_missed_ = true; }
   void on_haproxy_found() { was_missed_ = false; }

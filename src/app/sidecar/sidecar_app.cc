@@ -223,7 +223,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     config_writer_.follow(*core_);
     if (routing_ != nullptr) start_routing();
     view_.handle_requests(control_.api(), loop_);
-    fate_.start(config_, gossip_.advertise().addr);
+    fate_.start(config_.haproxy, gossip_.host_address());
     gossip_.set_mark(announce::encoded_mark(fate_.mark()));
     gossip_.start(own_tags_.all());
     tell_core([&](auto& core, Instant now, auto&) { core.restore_tenures(now, last.tenures); });

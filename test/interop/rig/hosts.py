@@ -70,8 +70,11 @@ def run(*words):
     subprocess.run(words, check=True)
 
 
-def shoal_on(scene, hosts, host, name, settings):
+def shoal_on(scene, hosts, host, name, settings, is_open=True):
+    """If `is_open`, other hosts can join the member even if it has no key and its settings name no network."""
     own = {"log": {"level": "debug", "format": "json"}, "gossip": scene.gossip()}
+    if is_open and not {"join", "advertise", "allow", "key", "enabled"} & {*own["gossip"], *settings.get("gossip", {})}:
+        own["gossip"] = {**own["gossip"], "bind": "0.0.0.0"}
     return Shoal(scene, name, merged(own, settings), inside=hosts.on(host))
 
 

@@ -67,6 +67,7 @@ TEST_CASE_FIXTURE(Keyless, "a seed's public address is admitted for as long as t
 TEST_CASE_FIXTURE(Keyless, "a node that is meant for one host admits only that host") {
   SUBCASE("by default") { settings.gossip.is_loopback_by_default = true; }
   SUBCASE("because its seed listens on loopback") { advertise("127.0.0.1"); }
+  SUBCASE("because its sidecar has turned up on loopback") { CHECK(admission.on_sidecar(address("127.0.0.1"))); }
   SUBCASE("with node.local, even if it has a key") {
     settings.node.local = true;
     settings.gossip.keyring_file = "keyring.json";

@@ -55,7 +55,7 @@ Result<void> make_proxy_dir(const config::Config& config) {
 }
 
 bool is_closed_to_strangers(const config::Gossip& gossip) {
-  return !gossip.enabled || gossip.has_key() || gossip.bind.addr.is_loopback();
+  return !gossip.enabled || gossip.has_key() || (gossip.bind.addr.is_loopback() && !gossip.is_loopback_by_default);
 }
 
 Result<void> update_closed_mark(const proxy::Files& files, const config::Gossip& gossip) {

@@ -42,7 +42,7 @@ def test_hosts_with_ipv6_alone_serve_with_default_settings(scene):
         with open(haproxy.config, "w", encoding="ascii") as f:
             f.write(text)
         shoal_on(scene, hosts, 1, "proxy", {
-            "role": "sidecar", "http": {"bind": "7980"},
+            "role": "sidecar", "http": {"bind": "7980"}, "gossip": {"allow": ["fd77::/16", "::1"]},
             "haproxy": {"socket": haproxy.socket, "backend": POOL,
                         "command": ["haproxy", "-W", "-db", "-f", haproxy.config]}}).start()
 

@@ -57,9 +57,11 @@ def test_no_other_host_takes_a_route_or_stops_a_task_of_a_proxy_without_a_key(sc
             "worker": {"command": [PYTHON, SERVER]}}).start()
 
     with Hosts(2) as hosts:
-        proxy = shoal_on(scene, hosts, 1, "proxy", {"role": "proxy", "proxy": {"http": "8080", "dir": scene.path("p")}})
-        proxy.start().log.wait_for('"event":"gossip encryption"', 20)
         owner = routed(1, "owner", "shop.test", "localhost")
+        owner.log.wait_for("cannot reach a seed yet", 20)
+        proxy = shoal_on(scene, hosts, 1, "proxy", {"role": "proxy", "proxy": {"http": "8080", "dir": scene.path("p")}},
+                         is_open=False)
+        proxy.start().log.wait_for('"event":"gossip encryption"', 20)
         owner.log.wait_for('"event":"accepted"', 20)
         thief = routed(2, "thief", "shop.test/login", "10.77.0.1")
         thief.log.wait_for('"event":"accepted"|cannot reach a seed yet', 20)
@@ -134,7 +136,7 @@ def test_a_public_member_is_not_admitted_by_hearsay_but_with_a_key(scene):
 def test_a_task_with_etcd_keeps_its_address_while_its_gossip_stays_on_loopback(scene):
     with Hosts(1) as hosts:
         task = shoal_on(scene, hosts, 1, "task", {"role": "task", "etcd": {"endpoints": ["127.0.0.1:2379"]},
-                                                  "worker": {"command": [PYTHON, WORKER, "--name", "task"]}}).start()
+                                                  "worker": {"command": [PYTHON, WORKER]}}, is_open=False).start()
         task.log.wait_for('"gossip address","bind":"127.0.0.1:7947","advertise":"10.77.0.1:7947"', 20)
         check(gossip_listeners(hosts, 1) == {"127.0.0.1:7947"}, f"it listens on {gossip_listeners(hosts, 1)}")
 

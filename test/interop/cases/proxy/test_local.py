@@ -53,7 +53,8 @@ def test_the_readmes_first_steps_open_nothing_but_the_http_port(scene):
 def test_a_local_proxy_serves_a_task_that_is_not_local(scene):
     host = RentedServer(scene)
     early = host.start("early", "task", "--join", "localhost", "--", PYTHON, WORKER, "--name", "early")
-    early.wait_for("gossip is open to strangers", 20)  # This warning shows that the task has chosen the public address.
+    # The task cannot know its proxy's address yet, and must not open its ports on the public one meanwhile.
+    early.wait_for("gossip address.*advertise.{1,3}127.0.0.1", 20)
     host.start("proxy", "proxy", "--local", "--proxy-http", "8080")
     host.wait_serving(1)
     host.start("late", "task", "--join", "localhost", "--", PYTHON, WORKER, "--name", "late")
@@ -104,9 +105,19 @@ def test_a_replacement_that_forgets_local_or_the_key_is_refused(scene):
 
 
 @test(seconds=90)
+def test_a_task_that_starts_first_follows_its_proxy_to_a_public_address(scene):
+    host = RentedServer(scene)
+    early = host.start("early", "task", "--join", "localhost", "--", PYTHON, WORKER, "--name", "early")
+    early.wait_for("cannot reach a seed yet", 20)
+    host.start("proxy", "proxy", "--bind", "0.0.0.0", "--proxy-http", "8080")
+    host.wait_serving(1)
+    check(f"{PUBLIC}:" in host.ask("servers").stdout, "the server is not at the proxy's address")
+
+
+@test(seconds=90)
 def test_beside_a_proxy_that_is_not_local_each_way_to_loopback_is_told_to_use_local(scene):
     host = RentedServer(scene)
-    host.start("proxy", "proxy", "--proxy-http", "8080")
+    host.start("proxy", "proxy", "--bind", "0.0.0.0", "--proxy-http", "8080")
     scene.run("server", [*ON_LOOPBACK, "9000"], folder=scene.dir)
     both = "start the proxy and the task with --local"
     ways = {

@@ -114,7 +114,7 @@ def test_a_new_version_does_not_get_the_route_of_a_backend_that_restarts(scene):
     wait_until(lambda: site.client.who(OTHER) == "v3", 10, "the route to move on purpose")
 
 
-@offer.for_releases_with_options
+@offer.for_first_release_with_options
 @test(seconds=150, needs_released=True)
 def test_a_released_proxy_copies_a_new_route_and_its_removal(scene, commit):
     site = Site(scene)

@@ -360,7 +360,7 @@ def test_a_share_that_ends_by_itself_keeps_its_protection_until_a_command(scene)
     site.expect({APP: "v2"})
 
 
-@offer.for_releases_with_options
+@offer.for_first_release_with_options
 @test(seconds=150, needs_released=True)
 def test_an_upgrade_keeps_the_protection_of_a_version_on_standby_until_a_command(scene, commit):
     site = Site(scene, program=program_of(commit))

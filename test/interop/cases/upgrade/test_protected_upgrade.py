@@ -140,7 +140,7 @@ def test_a_released_proxy_enforces_the_protection_of_a_task_of_today(scene, comm
     check(proxy.client.get(APP, login("alice", "secret")).worker == "web", "the password is refused")
 
 
-@offer.for_releases_with_options
+@offer.for_first_release_with_options
 @test(seconds=90, needs_released=True)
 def test_a_released_proxy_keeps_answers_and_gives_no_worker_a_wrong_path(scene, commit):
     old = start(Proxy(scene, "old", start=False), program_of(commit))

@@ -1,11 +1,12 @@
 """Upgrades machines from the package of the last release, under load, and reboots them. Their clusters have no gossip
 key, so they depend on what the package writes. test/deb calls it."""
+import json
 import os
 import re
 import shutil
 import subprocess
 
-from rig import ROOT, check, wait_until
+from rig import ROOT, Failure, check, wait_until
 from rig.platforms import guides
 
 LAST_RELEASE = "cb7de830"
@@ -69,6 +70,11 @@ def wait_serving(proxy):
         wait_until(lambda ask=ask: proxy.run(ask, fails=None).stdout == "hello\n", 60, f"{host} to be served")
 
 
+def states_at(proxy):
+    done = proxy.run("shoal servers -o json", fails=None)
+    return ["unknown"] if done.returncode else [row["state"] for row in json.loads(done.stdout)["servers"]]
+
+
 def upgrade_under_load(proxy, machines, start_load):
     """Upgrades the machines in turn, reloads the last one's running tasks, and returns what the package has said."""
     wait_serving(proxy)
@@ -76,8 +82,12 @@ def upgrade_under_load(proxy, machines, start_load):
     try:
         for machine in machines:
             said += machine.run("dpkg -i ~root/shoal_*.deb").stderr
-            proxy.run(f"shoal wait --backend {HOSTS[0]} --serving 1 && shoal wait --backend shoal --serving 1")
+            wait_until(lambda: all(state == "serving" for state in states_at(proxy)), 60, "all tasks to be back")
         machines[-1].run("systemctl reload shoal-task@web shoal-task@rest")
+    except Failure:
+        print(proxy.run("shoal servers; shoal members; journalctl --no-pager -u 'shoal*' | grep -v 'GET /' | tail -n 60",
+                        fails=None).stdout)
+        raise
     finally:
         codes = [code for load in loads for code in load.end()]
     check(len(codes) > 50 and set(codes) == {"200"}, f"{len(codes)} requests: {set(codes)}; the package said {said}")
