@@ -9,13 +9,16 @@ namespace {
 // A client's address is sought behind at most this many trusted proxies.
 constexpr int kTrustedHopsMax = 4;
 
-// Common frameworks take the client's address, scheme or host from these headers. A dot stands for any separator,
+// Common frameworks take the client's address, scheme, host or path from these headers. A dot stands for any separator,
 // because CGI and its heirs cannot tell them apart. packaging/haproxy.cfg removes the same headers.
 constexpr std::string_view kClaimHeaders =
-    "forwarded(.for)?|x.forwarded|x.real.ip|(x.|true.|x.cluster.)?client.ip|x.(url.)?scheme|front.end.https";
+    "forwarded(.for)?|x.forwarded|x.real.ip|(x.|true.|x.cluster.)?client.ip|x.(url.)?scheme|front.end.https|"
+    "x.(original|rewrite).url|x.(original.)?host|x.original.forwarded.for";
+// A CDN sets these, so only a trusted balancer may send them.
+constexpr std::string_view kOnlyOfBalancer = "x.forwarded.*|cf.connecting.ip|fastly.client.ip";
 // A balancer's other X-Forwarded headers are kept, because it may name the user or a client certificate there.
 constexpr std::string_view kReplacedOfBalancer =
-    "x-forwarded-(for|host|port|prefix|proto|protocol|scheme|server|ssl)|x([^-]forwarded|-forwarded[^-]).*";
+    "x-forwarded-(for|host|port|prefix|proto|protocol|scheme|server|ssl|uri)|x([^-]forwarded|-forwarded[^-]).*";
 
 void write_removal(std::string_view forwarded_names, std::string_view condition, ConfigLines& out) {
   out.line({"http-request del-header '^(", forwarded_names, "|", kClaimHeaders, ")$' -m reg", condition});
@@ -59,8 +62,8 @@ void ForwardedHeaders::write_session_rules(ConfigLines& out) const {
 void ForwardedHeaders::write_request_rules(ConfigLines& out) const {
   const bool is_direct = options_.trusted.empty();
   // One search in all names is cheaper than one in each.
-  write_removal("x.forwarded.*",
-                is_direct ? " if { req.hdr_names -i -m reg forwarded|real|client|scheme|front }" : " if !shoal_trusted",
+  write_removal(kOnlyOfBalancer,
+                is_direct ? " if { req.hdr_names -i -m reg forwarded|real|client|scheme|front|original|rewrite|x.host|cf.c }" : " if !shoal_trusted",
                 out);
   out.line({"# A worker that is itself a proxy would drop the headers that Connection names."});
   out.line({"http-request del-header Connection if { req.fhdr(Connection) -i -m sub forwarded real }"});

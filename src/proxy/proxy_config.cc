@@ -402,6 +402,8 @@ class ConfigText : private ConfigLines {
     line({"# A worker must not find another path or host in the request than HAProxy does."});
     line({kReadHost});
     line({R"(http-request deny status 400 if { var(txn.shoal_authority) -m sub / ? '#' '\' @ , ' ' })"});
+    line({"http-request deny status 400 if { var(txn.shoal_authority) -m sub : }",
+          R"( !{ var(txn.shoal_authority) -m reg '^([^:]*|[[][0-9a-fA-F:.]+[]])(:[0-9]*)?$' })"});
     line({"http-request set-uri %[pathq] if !{ url_beg / } { fc_http_major 1 } { path_beg / }"});
     write_tunnel_rules();
     if (options_.answers_challenges) write_challenge_rules();

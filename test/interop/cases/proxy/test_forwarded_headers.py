@@ -15,7 +15,8 @@ PASSED_ON = [(name, "forged") for name in """
     Forwarded Forwarded-For X-Forwarded X-Real-IP X_Real_IP X.Real.IP X-Forwarded-Host X-Forwarded-Port X-Forwarded-Ssl
     X-Forwarded-Prefix X-Forwarded-Scheme X-Forwarded-Server X-Forwarded-Protocol X_Forwarded_For X-Forwarded_Proto
     X.Forwarded.For X_Forwarded-User Client-IP X-Client-IP True-Client-IP X-Cluster-Client-IP X-Scheme X-Url-Scheme
-    Front-End-Https""".split()] + [("Connection", "X-Forwarded-For, x-real-ip")]
+    Front-End-Https X-Original-URL X-Rewrite-URL X-Host X-Original-Host X-Original-Forwarded-For
+    X-Forwarded-Uri""".split()] + [("Connection", "X-Forwarded-For, x-real-ip")]
 FORGED = [*PASSED_ON, ("X-Forwarded-For", "10.9.9.9"), ("X-Forwarded-For", "forged"), ("X-Forwarded-Proto", "https")]
 
 
@@ -55,9 +56,9 @@ def test_a_direct_client_chooses_no_forwarded_header(scene):
         proxy = Proxy(scene, name, more={"proxy": trusted})
         serving(scene, proxy, f"web-{name}", APP)
         check_told(proxy, [*FORGED, ("X-Forwarded-User", "root")], description("127.0.0.1"))
-        for one in PASSED_ON:
+        for one in [*PASSED_ON, ("CF-Connecting-IP", "forged"), ("Fastly-Client-IP", "forged")]:
             check(told(seen(proxy.client, APP, [one])["headers"]) == description("127.0.0.1"), f"{one} arrives")
-        for host in (f"{APP}:80@other.test", f"{APP}:80,other.test", f"{APP}:80 other.test"):
+        for host in (f"{APP}:80@other.test", f"{APP}:80,other.test", f"{APP}:80 other.test", f"{APP}:80.other.test"):
             check(raw_status(proxy.client, f"GET / HTTP/1.1\r\nHost: {host}\r\n\r\n") == 400, f"{host} is served")
 
 
