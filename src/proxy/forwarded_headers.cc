@@ -63,7 +63,9 @@ void ForwardedHeaders::write_request_rules(ConfigLines& out) const {
   const bool is_direct = options_.trusted.empty();
   // One search in all names is cheaper than one in each.
   write_removal(kOnlyOfBalancer,
-                is_direct ? " if { req.hdr_names -i -m reg forwarded|real|client|scheme|front|original|rewrite|x.host|cf.c }" : " if !shoal_trusted",
+                is_direct
+                    ? " if { req.hdr_names -i -m reg forwarded|real|client|scheme|front|original|rewrite|x.host|cf.c }"
+                    : " if !shoal_trusted",
                 out);
   out.line({"# A worker that is itself a proxy would drop the headers that Connection names."});
   out.line({"http-request del-header Connection if { req.fhdr(Connection) -i -m sub forwarded real }"});
