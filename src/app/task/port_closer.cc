@@ -104,6 +104,7 @@ void PortCloser::look_at(const LivePort& port) {
   if (opening.addresses.empty()) return static_cast<void>(leaks_.erase(port.number));
   if (leaks_.contains(port.number) && task_.loop.now() < retry_at_) return;
   const Result<void> closed = close(port, opening);
+  if (port.is_candidate) return;
   // A failure means nothing if the listener has gone meanwhile, or has been closed by other means.
   Opening left = closed.ok() ? Opening{} : opening_of(port);
   std::erase_if(left.listeners, [&](const auto& one) { return !has_inode(opening.listeners, one.inode); });
@@ -174,7 +175,9 @@ Result<void> PortCloser::close(const LivePort& port, Opening& opening) {
   } else {
     copies = copy_listeners(port, opening, uncopied);
   }
-  const bool is_local = config::is_for_loopback(task_.config, task_.config.task.services[port.service]);
+  // Binding a socket to loopback cannot be undone, so a mere candidate gets decoys.
+  const bool is_local =
+      !port.is_candidate && config::is_for_loopback(task_.config, task_.config.task.services[port.service]);
   for (const reactor::OwnedFd& copy : copies) {
     events_.watch_close(copy.get());
     if (is_local && reactor::confine_to_loopback(copy.get())) {

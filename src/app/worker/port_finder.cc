@@ -100,6 +100,7 @@ void PortFinder::look(Search& search) {
   timer_.at(loop_.now() + (is_late ? kLateLookPause : pause));
   if (search.is_ready && (search.probed_port == search.offered.bound().port || !has_better_port(search))) return;
   const task::PortScan look = survey(search);
+  handler_.on_candidates(look);
   if (!look.ports.empty() && search.passed.is_passed() && !std::exchange(search.has_knocked, true)) {
     knock_.aim(search.passed.bound());
     knock_.connect();

@@ -20,6 +20,8 @@ namespace shoal::app {
 class PortFinderHandler {
  public:
   virtual ~PortFinderHandler() = default;
+  /// Reports the ports on which the worker listens, any of which may be chosen.
+  virtual void on_candidates(const task::PortScan& found) = 0;
   /// The worker should be probed at this socket from now on.
   virtual void on_port_found(const ServiceSocket& socket) = 0;
   /// Reports why no port can be chosen. The reason is already logged. An empty `trouble` clears the previous report.

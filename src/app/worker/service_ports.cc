@@ -92,6 +92,13 @@ std::vector<LivePort> ServicePorts::live_ports() const {
     for (std::size_t i = 0; i < ports->given.size(); ++i) add(i, ports->given[i], false);
     if (ports->offered) add(0, *ports->offered, false);
   }
+  for (const GenerationPorts& ports : all_) {
+    if (ports.was_ready || ports.is_gone) continue;
+    for (const std::uint16_t number : ports.candidates) {
+      if (std::none_of(out.begin(), out.end(), [number](const LivePort& one) { return one.number == number; }))
+        out.push_back({.number = number, .generation = ports.generation, .is_candidate = true});
+    }
+  }
   return out;
 }
 
@@ -163,6 +170,10 @@ Result<void> ServicePorts::reserve_instead(std::uint32_t generation, config::Wor
   ports.given = ports.used = owner.given;
   ports.offered = may_choose && ports.offered ? std::optional(ports.given[0]) : std::nullopt;
   return reserved;
+}
+
+void ServicePorts::on_candidates(std::uint32_t generation, std::vector<std::uint16_t> numbers) {
+  if (GenerationPorts* const ports = find(generation)) ports->candidates = std::move(numbers);
 }
 
 void ServicePorts::on_ready(std::uint32_t generation, const ServiceSocket& first) {

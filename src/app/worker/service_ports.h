@@ -33,6 +33,7 @@ struct GenerationPorts {
   bool was_ready = false;
   bool is_gone = false;
   bool is_released = false;
+  std::vector<std::uint16_t> candidates{};  // A starting worker listens on these ports, and one may become used[0].
 
   /// Returns whether the worker serves on the passed socket, on a port from shoal, or on a port of its own choice.
   /// Returns kNone if the worker has never been ready.
@@ -46,6 +47,7 @@ struct LivePort {
   std::uint32_t generation = 0;  // This is the newest generation that has the port.
   int passed = -1;               // This is shoal's descriptor of a passed socket.
   bool is_served = false;        // True if that generation has become ready on the port.
+  bool is_candidate = false;     // True if the port may turn out to be none of the task's.
 };
 
 /// A Decoy is a socket of shoal's that closes a port on one address (reactor::open_decoy).
@@ -93,6 +95,7 @@ class ServicePorts {
   /// Keeps passing no sockets after reserve_instead(), even if the worker then fails.
   void never_pass_again() { may_pass_again_ = false; }
   void withdraw_offer(std::uint32_t generation) { all_[index_of(generation)].offered.reset(); }
+  void on_candidates(std::uint32_t generation, std::vector<std::uint16_t> numbers);
   /// Records that the generation is ready. `first` is the socket on which it accepts connections for service 0.
   void on_ready(std::uint32_t generation, const ServiceSocket& first);
   void on_gone(std::uint32_t generation);

@@ -214,6 +214,13 @@ bool WorkerProcesses::is_shared(std::size_t service, const ServiceSocket& socket
   });
 }
 
+void WorkerProcesses::on_candidates(const task::PortScan& found) {
+  std::vector<std::uint16_t> numbers;
+  numbers.reserve(found.ports.size());
+  for (const task::OpenPort& port : found.ports) numbers.push_back(port.at.port);
+  ports_->on_candidates(watched_, std::move(numbers));
+}
+
 void WorkerProcesses::on_port_found(const ServiceSocket& socket) {
   probed_[0] = socket;
   new_checks_.describe(config_, probed_, new_checks_.advertised);

@@ -113,6 +113,7 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
   };
 
   // PortFinderHandler
+  void on_candidates(const task::PortScan& found) override;
   void on_port_found(const ServiceSocket& socket) override;
   void on_port_trouble(const status::WorkerTrouble& trouble) override { probes_.front()->explain(trouble); }
   void on_offer_misused() override;

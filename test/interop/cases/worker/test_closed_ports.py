@@ -123,6 +123,17 @@ def test_a_local_tasks_port_is_closed_to_all_other_machines(scene):
 
 
 @test(seconds=90)
+def test_a_port_that_has_to_be_guessed_is_closed_before_it_is_chosen(scene):
+    site = Site(scene, local=True)
+    task = site.task("fixed", *PROTECTED, *worker("app@0.0.0.0:3000"))
+    wait_until(lambda: is_open("127.0.0.1", 3000), 20, "the worker's port")
+    wait_until(lambda: not is_open(PUBLIC, 3000), 20, "the port to be closed")
+    check(not task.output.find("worker accepts|worker ready"), "the port was open until the worker was ready")
+    site.wait_serving(1)
+    site.check_closed("fixed", (PUBLIC, PRIVATE))
+
+
+@test(seconds=90)
 def test_each_service_has_its_port_closed_unless_the_user_names_the_address(scene):
     site = Site(scene)
     site.task("all", "--listen", "0.0.0.0:0", *PROTECTED, *worker("app@socket"))
