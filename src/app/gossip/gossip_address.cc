@@ -169,7 +169,7 @@ bool GossipAddress::hide(std::span<const Endpoint> peers) const {
 
 IpAddress GossipAddress::host_address() const {
   const IpAddress routed = config_.gossip.is_loopback_by_default ? route_address({}, false) : IpAddress();
-  return routed.empty() ? advertised().addr : routed;
+  return routed.empty() || config::is_public(routed) ? advertised().addr : routed;
 }
 
 IpAddress GossipAddress::interface_address() const {

@@ -47,7 +47,8 @@ class GossipAddress {
   [[nodiscard]] bool check(const serf::Node& node, bool has_sidecar);
 
   [[nodiscard]] const Endpoint& advertised() const { return tracker_.advertised(); }
-  /// Returns the address that this node would advertise if its gossip were not on loopback by default.
+  /// Returns the address that tells this host from others. If gossip is on loopback only by default, that is the host's
+  /// private address, provided that it has one. Otherwise it is the advertised address.
   [[nodiscard]] IpAddress host_address() const;
   /// Returns an error message if the host has lost the advertised address, and an empty string otherwise.
   [[nodiscard]] const std::string& unreachable() const { return unreachable_; }

@@ -130,6 +130,18 @@ def check_upgrades(boot, folder, start_load):
         server.run("curl -sf --retry 5 -H 'Host: doubt.example.com' http://127.0.0.1/")
     yield "is upgraded from the last release on one server without a key, closes its gossip, and serves after a reboot"
 
+    with boot("rented") as server:
+        guides.connect([server])
+        add_public_addresses([server])
+        server.run("ip route add default via 203.0.113.1")
+        install_release(server, program, package)
+        start_proxy(server)
+        add_task(server, "web", "127.0.0.1", f'task.route = ["{HOSTS[0]}"]')
+        add_task(server, "rest", "127.0.0.1")
+        said = upgrade_under_load(server, [server], start_load)
+        check("added" not in said, f"it said {said}")
+    yield "is upgraded from the last release on a server with a public address, and needs no setting"
+
     with boot("edge") as proxy, boot("remote") as other:
         machines = [proxy, other]
         guides.connect(machines)
