@@ -85,7 +85,7 @@ def upgrade_under_load(proxy, machines, start_load):
             wait_until(lambda: all(state == "serving" for state in states_at(proxy)), 60, "all tasks to be back")
         machines[-1].run("systemctl reload shoal-task@web shoal-task@rest")
     except Failure:
-        print(proxy.run("shoal servers; shoal members; journalctl --no-pager -u 'shoal*' | grep -v 'GET /' | tail -n 60",
+        print(proxy.run("shoal servers; shoal members; journalctl --no-pager -u 'shoal*' | grep -v GET | tail -n 60",
                         fails=None).stdout)
         raise
     finally:
