@@ -46,6 +46,7 @@ bool Admission::on_seed(std::string_view seed, std::span<const Endpoint> address
   bool has_changed =
       std::erase_if(seeds_, [&](const SeedAddress& one) { return !is_current(one) && !has_member(one.address); }) > 0;
   for (const Endpoint& one : addresses) {
+    if (!one.addr.is_loopback() && !std::exchange(has_remote_seed_, true)) has_changed = true;
     const auto is_it = [&](const SeedAddress& known) {
       return known.seed == seed && same_host(known.address, one.addr);
     };
@@ -62,7 +63,7 @@ bool Admission::is_for_this_host() const {
   if (!gossip.allow.empty()) return false;
   // A wildcard socket must not become a way into a cluster that is on loopback. A node has followed its seed there,
   // unless it has started before that seed.
-  const bool follows_local_seed = !gossip.has_key() && gossip.bind.addr.is_unspecified() &&
+  const bool follows_local_seed = !gossip.has_key() && !has_remote_seed_ && gossip.bind.addr.is_unspecified() &&
                                   gossip.advertise.kind == config::Advertise::Kind::kAuto &&
                                   (advertised_.is_loopback() || has_local_sidecar_);
   return config_.node.local || gossip.is_loopback_by_default || follows_local_seed;

@@ -76,6 +76,14 @@ TEST_CASE_FIXTURE(Keyless, "a node that is meant for one host admits only that h
   CHECK(verdict().empty());
 }
 
+TEST_CASE_FIXTURE(Keyless, "a remote seed stays admitted although it has booted before its network") {
+  advertise("127.0.0.1");
+  CHECK(resolve("10.0.0.9"));
+  static_cast<void>(admission.on_sidecar(address("127.0.0.1")));
+  advertise("10.0.0.1");
+  CHECK(admits("10.0.0.9"));
+}
+
 TEST_CASE_FIXTURE(Keyless, "a key admits everybody, and is no finding") {
   settings.gossip.keyring_file = "keyring.json";
   advertise("127.0.0.1");

@@ -1,5 +1,6 @@
 """Upgrades machines from the package of the last release, under load, and reboots them. Their clusters have no gossip
 key, so they depend on what the package writes. test/deb calls it."""
+import contextlib
 import json
 import os
 import re
@@ -84,10 +85,6 @@ def upgrade_under_load(proxy, machines, start_load):
             said += machine.run("dpkg -i ~root/shoal_*.deb").stderr
             wait_until(lambda: all(state == "serving" for state in states_at(proxy)), 60, "all tasks to be back")
         machines[-1].run("systemctl reload shoal-task@web shoal-task@rest")
-    except Failure:
-        print(proxy.run("shoal servers; shoal members; journalctl --no-pager -u 'shoal*' | grep -v GET | tail -n 60",
-                        fails=None).stdout)
-        raise
     finally:
         codes = [code for load in loads for code in load.end()]
     check(len(codes) > 50 and set(codes) == {"200"}, f"{len(codes)} requests: {set(codes)}; the package said {said}")
@@ -105,15 +102,10 @@ def add_public_addresses(machines):
         machine.run(f"ip address add 203.0.113.{number}/24 dev eth0")
 
 
-def check_upgrades(boot, folder, start_load):
-    """Yields a description of each upgrade that has worked. `boot` returns a fresh machine with the new package."""
-    built = subprocess.run([os.path.join(ROOT, "test/released")], stdout=subprocess.PIPE, text=True, check=True)
-    program = os.path.join(built.stdout.splitlines()[-1], LAST_RELEASE, "shoal")
-    package = released_package(program, folder)
-
+def upgrade_one_server(boot, install, start_load):
     with boot("alone") as server:
         guides.connect([server])
-        install_release(server, program, package)
+        install(server)
         server.run("echo SHOAL_REQUIRE_TOKENS=true >>/etc/shoal/shoal.env")
         start_proxy(server)
         add_task(server, "web", "127.0.0.1", f'task.route = ["{HOSTS[0]}"]')
@@ -130,11 +122,13 @@ def check_upgrades(boot, folder, start_load):
         server.run("curl -sf --retry 5 -H 'Host: doubt.example.com' http://127.0.0.1/")
     yield "is upgraded from the last release on one server without a key, closes its gossip, and serves after a reboot"
 
+
+def upgrade_public_server(boot, install, start_load):
     with boot("rented") as server:
         guides.connect([server])
         add_public_addresses([server])
         server.run("ip route add default via 203.0.113.1")
-        install_release(server, program, package)
+        install(server)
         start_proxy(server)
         add_task(server, "web", "127.0.0.1", f'task.route = ["{HOSTS[0]}"]')
         add_task(server, "rest", "127.0.0.1")
@@ -142,12 +136,14 @@ def check_upgrades(boot, folder, start_load):
         check("added" not in said, f"it said {said}")
     yield "is upgraded from the last release on a server with a public address, and needs no setting"
 
+
+def upgrade_two_hosts(boot, install, start_load):
     with boot("edge") as proxy, boot("remote") as other:
         machines = [proxy, other]
         guides.connect(machines)
         add_public_addresses(machines)
         for machine in machines:
-            install_release(machine, program, package)
+            install(machine)
             machine.run("sed -i /PUBLIC_NEEDS_KEY/d /etc/shoal/shoal.env")  # So it is after an upgrade from 0.1.0.
         proxy.run("ip route add default via 10.0.0.1")
         start_proxy(proxy)
@@ -163,3 +159,22 @@ def check_upgrades(boot, folder, start_load):
         other.run("ip route replace 203.0.113.10 dev eth0 src 203.0.113.99")
         other.run("shoal members --join 203.0.113.10", fails=True)
     yield "is upgraded from the last release on two hosts without a key, and keeps only their members after a reboot"
+
+
+def check_upgrades(boot, folder, start_load):
+    """Yields a description of each upgrade that has worked. `boot` returns a fresh machine with the new package."""
+    built = subprocess.run([os.path.join(ROOT, "test/released")], stdout=subprocess.PIPE, text=True, check=True)
+    program = os.path.join(built.stdout.splitlines()[-1], LAST_RELEASE, "shoal")
+    package = released_package(program, folder)
+
+    @contextlib.contextmanager
+    def boot_and_explain(name):
+        with boot(name) as machine:
+            try:
+                yield machine
+            except Failure:
+                print(machine.run("journalctl --no-pager -u 'shoal*' | grep -v GET | tail -n 60", fails=None).stdout)
+                raise
+
+    for upgrade in (upgrade_one_server, upgrade_public_server, upgrade_two_hosts):
+        yield from upgrade(boot_and_explain, lambda machine: install_release(machine, program, package), start_load)
