@@ -58,7 +58,7 @@ class Admission {
   const config::Config& config_;
   std::vector<IpAddress> host_;
   IpAddress advertised_;
-  bool has_remote_seed_ = false;  // True once a seed has had an address outside loopback.
+  bool has_remote_seed_ = false;    // True once a seed has had an address outside loopback.
   bool has_local_sidecar_ = false;  // True if the sidecar that was last heard of advertises loopback.
   std::vector<SeedAddress> seeds_;  // Only public addresses are kept, because the others need no admission.
 };
