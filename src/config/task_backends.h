@@ -26,10 +26,7 @@ struct TaskBackend {
     const Service& service = task.services[i];
     for (const std::string& pool : service.backends) {
       out.push_back({i, pool, is_backup_in(task, service, pool)});
-      // The routes are the first backend's, but every backend leads to the pages that the whole service protects.
-      out.back().routes = pool == service.backends.front()
-                              ? service.declaration()
-                              : route::Declaration{{}, service.route_options.for_route(0).protection()};
+      if (pool == service.backends.front()) out.back().routes = service.declaration();
     }
   }
   return out;

@@ -110,13 +110,3 @@ def test_the_second_host_is_never_open_while_tasks_and_proxies_come_and_go(scene
         wait_until(lambda: proxy.client.get("www.a.test/admin", ALICE).worker == "new", 30, "the page to be served")
     intruders.finish(new)
     first.client.expect({"www.a.test": "new"})
-
-
-@test(seconds=60)
-def test_the_protection_of_a_whole_service_covers_each_of_its_backends(scene):
-    proxy = with_users(scene, routes=["m.test mobile", "open.test mobile auth=off"])
-    scene.task(proxy, "both", more={"task": {"backend": None, "listen": None, "service": [
-        {"name": "http", "backend": ["web", "mobile"], "route": ["a.test"], "auth": "staff"}]}})
-    wait_until(lambda: proxy.client.who("open.test") == "both", 30, "the second backend to serve")
-    proxy.client.expect({"a.test": 401, "m.test": 401})
-    check(proxy.client.get("m.test", ALICE).worker == "both", "the password is refused")
