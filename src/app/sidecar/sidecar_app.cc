@@ -159,6 +159,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       routing_ = std::make_unique<Routing>(loop_, config_, log_, gossip_);
       if (const auto routes = routing_->open(); !routes.ok()) return bad_settings(routes.error().message);
     }
+    // This may wait for the disk, so it precedes the sockets.
+    cookie_secret_ = std::make_unique<CookieSecret>(config_);
     const auto bound = gossip_.bind();
     if (!bound.ok()) return unavailable(bound.error().message);
     const auto control = control_.open();
@@ -196,7 +198,6 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
 
   void start() {
     const auto options = talk_options(config_, gossip_.advertise());
-    cookie_secret_ = std::make_unique<CookieSecret>(config_);
     sidecar::Options core_options = options_of_core();
     core_options.has_keys = etcd_ != nullptr;
     sidecar_ = std::make_unique<sidecar::Sidecar>(core_options, options, rng_.fork(), loop_.now());
