@@ -4,9 +4,9 @@
 
 #include <cstddef>
 #include <cstdio>
-#include <string>
 #include <string_view>
 
+#include "base/containers.h"
 #include "base/hash.h"
 
 namespace shoal::haproxy {
@@ -16,10 +16,12 @@ namespace shoal::haproxy {
 inline constexpr std::size_t kCookieKeySize = 56;
 
 /// Each backend has its own key, so that the cookie for an address in one backend is of no use in another.
-[[nodiscard]] inline std::string cookie_key(std::string_view backend, std::string_view secret) {
+[[nodiscard]] inline FixedString<kCookieKeySize> cookie_key(std::string_view backend, std::string_view secret) {
   char hex[17];
   std::snprintf(hex, sizeof hex, "%016llx", static_cast<unsigned long long>(hash64(as_bytes(backend))));
-  return std::string(hex).append(secret).substr(0, kCookieKeySize);
+  FixedString<kCookieKeySize> key(hex);
+  SHOAL_ASSERT(key.append(secret.substr(0, kCookieKeySize - key.view().size())));
+  return key;
 }
 
 }  // namespace shoal::haproxy

@@ -175,7 +175,7 @@ void RouteRules::write_cookie(std::string_view backend, bool has_own_key) {
   const std::string name = std::string(kStickyCookiePrefix) + std::to_string(hash64(as_bytes(backend)) % kNames);
   out_.line({"cookie ", name, " insert nocache httponly dynamic"});
   if (!has_own_key && !options_.cookie_secret.empty()) {
-    out_.line({"dynamic-cookie-key ", haproxy::cookie_key(backend, options_.cookie_secret)});
+    out_.line({"dynamic-cookie-key ", haproxy::cookie_key(backend, options_.cookie_secret).view()});
   }
   out_.line({"ignore-persist if !", has_option(route::kSticky), " || ", haproxy::kIsStale});
 }

@@ -210,7 +210,7 @@ void put_command(ByteWriter& out, const Command& command) {
       out.put("set dynamic-cookie-key backend ");
       out.put(command.backend.view());
       out.put(" ");
-      return out.put(cookie_key(command.backend.view(), command.cookie_secret));
+      return out.put(cookie_key(command.backend.view(), command.cookie_secret).view());
     case CommandKind::kSetState:
       out.put("set server ");
       put_server(out, command);
