@@ -37,7 +37,8 @@ def test_no_default_chroot_breaks_a_patched_files_hand_over(scene):
 def test_no_default_chroot_breaks_compression_authentication_or_a_reload_of_the_proxy(scene):
     proxy = Proxy(scene, more={"proxy.auth": {"sso": "forward backend://sso/check"}})
     serving(scene, proxy, "sso", backend="sso")
-    serving(scene, proxy, "web", APP, "staff.test", options=[f"{APP} compress=true", "staff.test auth=sso"])
+    serving(scene, proxy, "web", APP, "staff.test",
+            options=[f"{APP} compress=true", f"{APP} auth=off", "staff.test auth=sso"])
     packed = proxy.client.get(APP, [("Accept-Encoding", "gzip")]).status
     asked = proxy.client.get("staff.test").status
     kept = proxy.client.connect(APP)
