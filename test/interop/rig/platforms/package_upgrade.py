@@ -151,9 +151,15 @@ def upgrade_two_hosts(boot, install, start_load):
         add_task(other, "rest", "203.0.113.10")
         said = upgrade_under_load(proxy, machines, start_load)
         check(re.search(r"SHOAL_GOSSIP_ALLOW=\S+203.0.113.11\S* to /etc/shoal/proxy.env", said), f"it said {said}")
+        # The units wait for network-online.target, but a guest gets its network only after it has booted.
+        units = {proxy: "shoal-proxy", other: "shoal-task@web shoal-task@rest"}
+        for machine in machines:
+            machine.run(f"systemctl disable {units[machine]}")
         reboot(machines)
         guides.connect(machines)
         add_public_addresses(machines)
+        for machine in machines:
+            machine.run(f"systemctl start {units[machine]}")
         wait_serving(proxy)
         other.run("ip address add 203.0.113.99/24 dev eth0 && shoal members --join 203.0.113.10")
         other.run("ip route replace 203.0.113.10 dev eth0 src 203.0.113.99")
