@@ -83,15 +83,15 @@ TEST_CASE("the rules that a patch writes are those of the packaged configuration
 
 TEST_CASE("a new hand-over keeps HAProxy 3.5 out of its default chroot, unless the file has a chroot") {
   const std::string rest = defaults + frontend + "backend web\nlisten db.example\n  mode tcp\n  bind :5432\n";
+  const std::string jailed = global + "  chroot /jail\n" + rest;
+  const std::string automatic = global + ".if version_atleast(3.4)\n  chroot auto\n.endif\n" + rest;
   for (const char* version : {"2.6.12", "3.4.0", "3.5.0"}) {
     CAPTURE(version);
     const std::string result = patched(inputs_for(global + rest, "", version));
     CHECK(result.find(".if version_atleast(3.5)\n  chroot /\n  .endif") != std::string::npos);
     CHECK(result.find("chroot /") == result.rfind("chroot /"));
     expect(inputs_for(result, "", "3.5.0"), {"~left:"});
-    expect(inputs_for(global + "  chroot /jail\n" + rest, "", version), {"~chroot /\n"});
-    expect(inputs_for(global + ".if version_atleast(3.4)\n  chroot auto\n.endif\n" + rest, "", version),
-           {"~chroot /\n"});
+    for (const std::string& text : {jailed, automatic}) expect(inputs_for(text, "", version), {"~chroot /\n"});
   }
 }
 
