@@ -34,7 +34,7 @@ std::optional<std::size_t> slips_between(std::string_view name, std::string_view
   return is_near ? std::optional(slips) : std::nullopt;
 }
 
-/// Returns true if `name` is the setting's without its section, or with another one, as in SHOAL_PROXY_REQUIRE_TOKEN.
+/// Returns true if `name` has the setting's last part, but no section or the wrong one, like `proxy_require_token`.
 bool is_misplaced(std::string_view name, const Setting& setting) {
   const std::string_view last = last_part(setting.key);
   if (last.size() < kDistinctNameSize && !setting.secret) return false;

@@ -9,7 +9,8 @@
 
 namespace shoal::config {
 
-/// Returns the variable of the setting that `name` nearly spells, or an empty string. REQUIRES: `name` is no setting's.
+/// Returns the variable of which `name` is probably a misspelling, or an empty string.
+/// REQUIRES: no setting has a variable called `name`.
 [[nodiscard]] std::string meant_variable(std::string_view name, std::string_view value);
 
 /// Returns true if the variable has a form in which Kubernetes or a link of Docker describes a service. Those of a

@@ -53,7 +53,7 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   options.policy.requires_tokens = config.trust.is_enforced();
   options.policy.removal_floor = config.haproxy.removal_floor;
   options.policy.allow_loopback = advertise.addr.is_loopback();
-  // That gossip stays on loopback for lack of a key says nothing about the hosts of etcd's keys.
+  // A loopback address in a remote etcd may be another host's. Accept it only if the user has put gossip on loopback.
   options.policy.allow_loopback_keys = (!config.etcd.endpoints.empty() && is_local(config.etcd)) ||
                                        (options.policy.allow_loopback && !config.gossip.is_loopback_by_default);
   // Verify::kCheck normally keeps a new server out of rotation until HAProxy's health check passes. That works only in

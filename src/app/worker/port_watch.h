@@ -61,7 +61,7 @@ class PortWatch {
   struct Doubt {
     std::vector<std::uint16_t> rivals;
     status::WorkerTrouble trouble;
-    std::uint32_t generation = 0;  // The worker of this generation has opened the rivals.
+    std::uint32_t generation = 0;  // This identifies the worker that has opened the competing ports.
   };
 
   void look();
