@@ -30,7 +30,7 @@ SUBJECTS = {
     # These need the static binaries for both architectures.
     "release": "crash hardening image pid1",
     # These run deployment platforms' own tools, which need root and are installed by test/tools.
-    "platforms": "compose platform_files terraform",
+    "platforms": "compose distroless platform_files terraform",
     # These run programs that Debian lacks, behind or beside the proxy. test/tools gets them from conda-forge and npm.
     "third-party": "oauth2_proxy reference_auth socketio",
     "long-platforms": "compose_long kubernetes nomad terraform_apply",

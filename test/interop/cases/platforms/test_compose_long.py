@@ -6,7 +6,7 @@ import re
 
 from rig import AS_ROOT, PROGRAMS, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
 from rig.clients import Load
-from rig.documents import expected_in, steps_of
+from rig.documents import steps_of
 from rig.platforms.container import compiled_worker
 from rig.platforms.engine import Engine, HalfARequest, check_no_failure, wait_all_busy, wait_requests, wait_serving
 
@@ -201,13 +201,6 @@ def engine_blocks(document):
     return found
 
 
-def run_block(engine, commands, expected=None, folder="."):
-    engine.scene.say(commands.splitlines()[0])
-    done = engine.run("env", "--chdir", folder, "bash", "-euo", "pipefail", "-c", f"exec 2>&1\n{commands}", timeout=600)
-    missing = expected and expected_in(done.stdout, expected)
-    check(not missing, f"{missing} is not in what was printed:\n{done.stdout[-3000:]}")
-
-
 @test(seconds=900)
 def test_the_compose_guide_scales_deploys_and_rolls_back_without_a_failed_request(scene):
     load_image, (build_proxy, _), *start, scale_up, scale_down, deploy, roll_back, remove, stop = engine_blocks(
@@ -216,20 +209,20 @@ def test_the_compose_guide_scales_deploys_and_rolls_back_without_a_failed_reques
     with Engine(scene, "debian", "python") as engine:
         engine.load_release()
         os.rename(scene.path("shoal.tar"), scene.path(re.search(r"--input (\S+)", load_image[0])[1]))
-        run_block(engine, *load_image, scene.dir)
+        engine.run_block(*load_image, scene.dir)
         # Building the proxy's image runs apt, and only `engine.build` has network access. So build with it first, and
         # let the guide's `docker build` reuse the cached layers.
         write_dockerfile, build, arguments = build_proxy.partition("docker build")
-        run_block(engine, write_dockerfile, folder=site)
+        engine.run_block(write_dockerfile, folder=site)
         engine.build(f"{site}/proxy")
-        run_block(engine, build + arguments, folder=site)
+        engine.run_block(build + arguments, folder=site)
         for block in start:
-            run_block(engine, *block, site)
+            engine.run_block(*block, site)
         load = Load(8080, seconds=600, clients=4, pause_ms=40, host="app.localhost", posts=False)
         for block in (scale_up, scale_down, deploy, roll_back, remove):
-            run_block(engine, *block, site)
+            engine.run_block(*block, site)
         check_no_failure(scene, load, "the guide")
-        run_block(engine, *stop, site)
+        engine.run_block(*stop, site)
         check(not engine.podman("ps", "--all", "--quiet"), "the guide leaves containers behind")
 
 
@@ -242,6 +235,6 @@ def test_the_documents_container_commands_work_and_the_dockerfile_compiles(scene
             for commands, expected in engine_blocks(document):
                 if "haproxy.Dockerfile" in commands:
                     engine.build("-f", "packaging/haproxy.Dockerfile", "packaging")
-                run_block(engine, commands, expected)
+                engine.run_block(commands, expected)
         check("tls: 1.2 and 1.3" in engine.podman("run", "--rm", "shoal", "version"), "not the release's TLS")
         engine.build("-f", "packaging/compose/worker.Dockerfile", "packaging")

@@ -123,7 +123,8 @@ def test_every_example_has_a_test_and_a_line_in_the_readme(scene):
     with open(os.path.join(EXAMPLES, "README.md"), encoding="utf-8") as f:
         text = f.read()
     for name in folders:
-        check(f"test_example_{name}" in globals(), f"no test for {name}")
+        has_own_file = os.path.exists(os.path.join(ROOT, f"test/interop/cases/platforms/test_{name}.py"))
+        check(f"test_example_{name}" in globals() or has_own_file, f"no test for {name}")
         check(f"| `{name}` |" in text, f"{name} is missing in README.md")
         settings = os.path.join(EXAMPLES, name, "shoal.toml")
         done = subprocess.run([SHOAL, "config", "check", "-c", settings], capture_output=True, text=True, check=False)

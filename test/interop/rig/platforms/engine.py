@@ -13,6 +13,7 @@ import subprocess
 
 from rig import (AS_ROOT, KEY_TEXT, PYTHON, ROOT, Failure, Skip, TimedOut, accepts_tcp, check, own_tmpfs, runtime,
                  servers_in, wait_until)
+from rig.documents import expected_in
 from rig.platforms import tools
 from rig.platforms.release_program import releases
 
@@ -24,6 +25,7 @@ STAND_INS = {
     "docker.io/library/python:3-slim": ("python", []),
     "docker.io/library/haproxy:lts": ("haproxy", ["USER=99:99", "STOPSIGNAL=SIGUSR1"]),
     "quay.io/coreos/etcd:v3.5.17": ("etcd", []),
+    "gcr.io/distroless/static-debian12:nonroot": ("distroless", ["USER=65532"]),
 }
 SETTINGS = """[engine]
 cgroup_manager = "cgroupfs"
@@ -114,6 +116,14 @@ class Engine:
             raise Failure(f"{' '.join(words)} ended with {done.returncode}: {(done.stdout + done.stderr)[-3000:]}")
         return done
 
+    def run_block(self, commands, expected=None, folder="."):
+        """Runs a code block of the manual in `folder`. `expected` is the block that shows its output."""
+        self.scene.say(commands.splitlines()[0])
+        done = self.run("env", "--chdir", str(folder), "bash", "-euo", "pipefail", "-c", f"exec 2>&1\n{commands}",
+                        timeout=600)
+        missing = expected and expected_in(done.stdout, expected)
+        check(not missing, f"{missing} is not in what was printed:\n{done.stdout[-3000:]}")
+
     def podman(self, *words):
         return self.run("podman", *words).stdout
 
@@ -121,9 +131,9 @@ class Engine:
         """Runs docker-compose and returns its stdout. `file` is relative to packaging/."""
         return self.run("docker-compose", "-f", os.path.join(PACKAGING, file), *words).stdout
 
-    def build(self, *words, timeout=300):
-        self.run(*online(), "podman", "build", "--network=host", "--pull-never", "--layers", *words,
-                 timeout=timeout)
+    def build(self, *words, folder=".", timeout=300):
+        self.run(*online(), "env", "--chdir", str(folder), "podman", "build", "--network=host", "--pull-never",
+                 "--layers", *words, timeout=timeout)
 
     def load_release(self):
         """Builds and loads an image of the binary under test, tagged as a release would be."""
