@@ -109,6 +109,10 @@ locals {
     for name, words in local.first_words :
     name => local.shoal_index[name] > 0 ? [] : concat(slice(words, 0, try(index(words, "--"), length(words))), ["--"])
   }
+  sidecar_container = local.outlines.haproxy.containerDefinitions[local.shoal_index.haproxy]
+  needs_proxy_memory = !can(local.sidecar_container.memory) && contains(
+    concat(try(local.sidecar_container.entryPoint, []), try(local.sidecar_container.command, [])), "proxy"
+  )
   containers = {
     for name, task in local.tasks : name => [
       for i, added in local.added[name] : merge(
@@ -127,6 +131,11 @@ locals {
         {
           for key in ["command"] :
           key => concat(local.command_prefix[name], task.command) if i == 0 && length(task.command) > 0
+        },
+        # `shoal proxy` budgets its memory by its container's limit, because it cannot see the task's.
+        {
+          for key in ["memory"] : key => tonumber(local.files[name].memory)
+          if name == "haproxy" && i == local.shoal_index[name] && local.needs_proxy_memory
         }
       )
     ]

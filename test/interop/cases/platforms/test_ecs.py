@@ -39,8 +39,11 @@ def seconds(duration):
 
 
 def of_proxy(task, container, values):
-    """Each proxy needs its own proxy.dir, all need the same acme.dir, and requests have to reach both ports."""
+    """Each proxy needs its own proxy.dir, all need the same acme.dir, and requests have to reach both ports. Its budget
+    of memory follows from its container's limit, because cgroup v2 hides the task's from it."""
     found = []
+    if not 0 < container.get("memory", 0) <= int(task.get("memory", container.get("memory", 0))):
+        found.append("the proxy's container has no limit of memory within the task's")
     is_shared = {volume["name"]: "efsVolumeConfiguration" in volume for volume in task["volumes"]}
     for key, has_to_be_shared in (("proxy.dir", False), ("acme.dir", True)):
         if [is_shared[mount["sourceVolume"]] for mount in container["mountPoints"]
@@ -170,6 +173,8 @@ BROKEN = [  # (file, where, what stands there instead, what has to be said)
     ("proxy-task.json", C + "mountPoints/0/sourceVolume", "acme", "proxy.dir is not on a volume of its own"),
     ("proxy-task.json", "volumes/1/efsVolumeConfiguration", None, "acme.dir is not on a shared volume"),
     ("proxy-task.json", C + "portMappings/1", None, "proxy.https has no port mapping"),
+    ("proxy-task.json", C + "memory", None, "no limit of memory"),
+    ("proxy-task.json", C + "memory", 2048, "no limit of memory"),
 ]
 
 

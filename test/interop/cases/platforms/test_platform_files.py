@@ -124,6 +124,8 @@ def check_pod(where, pod, seeds):
         environment = {one["name"]: one.get("value", KEY_TEXT) for one in container["env"]}
         check_accepted(where, words, environment)
         check(environment["SHOAL_GOSSIP_JOIN"] in seeds, f"{where} joins no headless service")
+        sees_limit = "memory" in container.get("resources", {}).get("limits", {})
+        check(words[0] != "proxy" or sees_limit, f"{where}: the proxy would budget the memory of the whole node")
         policies = [one.get("restartPolicy") for one in pod.get("initContainers", [])]
         check("--attach" not in words or policies == ["Always"], f"{where}: no server that outlives shoal")
         pause = container.get("lifecycle", {}).get("preStop", {}).get("sleep", {}).get("seconds", 0)

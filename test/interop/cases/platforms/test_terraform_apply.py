@@ -303,6 +303,18 @@ def test_terraform_gives_each_service_a_health_check_unless_it_has_its_own(scene
 
 
 @test(seconds=900)
+def test_terraform_gives_a_proxys_container_the_tasks_limit_of_memory(scene):
+    _, tofu = deployment(scene)
+    shipped = definition("haproxy-task.json", trust_secret_arn="${trust_secret_arn}")
+    tofu.write("proxy.json", changed(changed(shipped, C + "command", ["proxy"]), "memory", "2048"))
+    tofu.variables["haproxy_task_file"] = "proxy.json"
+    tofu.run("apply", "-auto-approve")
+    limits = {name: json.loads(task["container_definitions"])[0].get("memory")
+              for name, task in instances(state_of(tofu), "aws_ecs_task_definition", "task").items()}
+    check(limits == {"haproxy": 2048, "worker": None}, f"{limits}")
+
+
+@test(seconds=900)
 def test_terraform_begins_to_scale_a_service_in_place_and_leaves_its_count_alone(scene):
     moto, tofu = deployment(scene)
     tofu.run("apply", "-auto-approve")
