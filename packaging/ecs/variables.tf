@@ -32,8 +32,8 @@ variable "lb_elastic_ips" {
 
 variable "preserve_client_ip" {
   type        = bool
-  default     = null
-  description = "True lets HAProxy see clients' addresses instead of the load balancer's. AWS's default is false."
+  default     = true
+  description = "Whether HAProxy sees the clients' addresses. With false, it sees only the load balancer's."
 }
 
 variable "assign_public_ip" {

@@ -109,6 +109,7 @@ def test_the_terraform_is_valid_and_its_plan_fits_the_task_definitions(scene):
     # load balancer may still send it connections.
     delay = int(planned["aws_lb_target_group.haproxy"]["deregistration_delay"])
     check(120 < delay <= 300, f"deregistration_delay {delay}: a network load balancer goes on for two minutes")
+    check(planned["aws_lb_target_group.haproxy"].get("preserve_client_ip") == "true", "clients' addresses are hidden")
     check(planned["aws_lb.shoal"]["enable_cross_zone_load_balancing"], "zones are alone")
     readable = json.loads(planned["aws_iam_role_policy.gossip_key"]["policy"])["Statement"][0]["Resource"]
     secrets = {secret["valueFrom"] for name in FILES for container in definition(name)["containerDefinitions"]

@@ -61,6 +61,7 @@ class Cloud:
         # that stopped the simulation, if any.
         self.elastic_ip = self.fault = None
         self._families, self._instances, self._numbers, self._began = {}, {}, itertools.count(1), time.monotonic()
+        self._preserving_groups = set()
         self._lock, self._is_closed = threading.RLock(), False
         self._api = http.server.ThreadingHTTPServer(("", 0), Handler)
         self._api.cloud = self
@@ -169,6 +170,7 @@ class Cloud:
                     "RegisterTaskDefinition": self._register,
                     "CreateService": self._create_service, "UpdateService": self._update_service,
                     "DeleteService": self._delete_service, "RunTask": self._run_task,
+                    "ModifyTargetGroupAttributes": self._modify_target_group,
                     "DescribeInstances": self._describe_instance,
                     "AssociateAddress": self._associate}[action](request) or {}
 
@@ -204,6 +206,8 @@ class Cloud:
                  for port in one.get("portMappings", [])]
         for one in request.get("loadBalancers", []):
             check((one["containerName"], one["containerPort"]) in ports, f"{one} is not among {ports}")
+            # AWS would accept this, but HAProxy would then take the load balancer for every client.
+            check(one["targetGroupArn"] in self._preserving_groups, f"{one} hides the clients' addresses")
         self.services[service.name] = service
 
     def _update_service(self, request):
@@ -223,6 +227,12 @@ class Cloud:
             container, = (one for one in definition["containerDefinitions"] if one["name"] == override["name"])
             container["environment"] += override["environment"]
         self.start_task("command", definition, request)
+
+    def _modify_target_group(self, request):
+        attribute = (request["Attributes.member.1.Key"], request["Attributes.member.1.Value"])
+        check(attribute == ("preserve_client_ip.enabled", "true"), f"the simulation does not know {attribute}")
+        self._preserving_groups.add(request["TargetGroupArn"])
+        return "<ModifyTargetGroupAttributesResult/>"
 
     def _describe_instance(self, request):
         return ("<reservationSet><item><instancesSet><item><privateIpAddress>"
