@@ -6,7 +6,7 @@ import re
 import shutil
 import subprocess
 
-from rig import POOL, ROOT, SHOAL, Log, check, children_of, free_port, test, wait_until
+from rig import POOL, PROGRAMS, PYTHON, ROOT, SHOAL, Log, check, children_of, free_port, test, wait_until
 from rig.platforms.ecs import (C, ECS, FILES, KEY, TRUST_SECRET, changed, definition, document, environment,
                                metadata_file, runs_shoal, token)
 from rig.platforms.ecs_rules import problems
@@ -188,6 +188,27 @@ def test_a_task_definition_with_a_mistake_is_found_to_have_it(scene):
 
 
 # ---- what the definitions run
+
+
+@test(seconds=60)
+def test_the_manuals_grpc_task_answers_calls_through_the_shipped_haproxy_cfg(scene):
+    section = document().partition("### gRPC\n")[2].partition("\n#")[0]
+    haproxy = scene.haproxy()
+    sidecar = scene.sidecar(haproxy, more={"gossip": {"key": KEY}})
+    task = definition("worker-task.json", seed=sidecar.gossip)
+    container, = task["containerDefinitions"]
+    container["environment"][-6:] = [{"name": name, "value": value}
+                                     for name, value in re.findall(r"`(SHOAL_\w+)=(\w+)`", section)]
+    check(not of_shoal(task), f"{of_shoal(task)}")
+    port = free_port()
+    env = environment(container, SHOAL_NODE_NAME="grpc", SHOAL_NODE_ECS_TAGS="false",
+                      SHOAL_GOSSIP_BIND=f"127.0.0.1:{free_port()}", SHOAL_TASK_LISTEN=f"127.0.0.1:{port}")
+    del env["SHOAL_TOKEN"]
+    scene.run("grpc", [SHOAL, "task", "--", "env", f"SHOAL_PORT_GRPC={port}", f"SHOAL_PORT_HTTP={free_port()}",
+                       PYTHON, f"{PROGRAMS}/grpc_worker.py", "grpc"], env=env)
+    haproxy.wait_in_rotation("grpc", timeout=30)
+    calls = scene.run("calls", [PYTHON, f"{PROGRAMS}/grpc_check.py", haproxy.http_port])
+    check(calls.wait(30) == 0, f"a call has failed: {calls.log.text()}")
 
 
 @test(seconds=30)
