@@ -26,15 +26,6 @@ from rig.core.privileges import drop_for_all_children
 from rig.offer_cluster import fields
 
 RELEASED = os.path.join(ROOT, "test", "vectors", "released")
-# The first release had no HTTP port, no etcd support, no generated haproxy.cfg, and only one backend per task.
-FIRST_RELEASE = "de8c104"
-# These releases have neither traffic splitting (`shoal share`) nor lease flags. A lease flag is an extra etcd lease
-# whose existence signals something about a task, for example that it is stopping.
-BEFORE_SHARES = (FIRST_RELEASE, "a81b911")
-BEFORE_PROXY = (*BEFORE_SHARES, "50a9a1b")
-# These releases have no route options, maintenance, local certificate authority or tokens. They cannot serve a task
-# that speaks TLS, and their share rules do not remember which versions were running.
-BEFORE_OPTIONS = (*BEFORE_PROXY, "6494ee9")
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "SHOAL_CONTROL_SOCKET": "off"}
 NEW_KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
 IN_USE = "PORT-IN-USE"  # In a command's arguments, this is replaced by a local port that is already in use.
@@ -73,34 +64,9 @@ def for_releases(function, commits):
         setattr(sys.modules[function.__module__], made.__name__, made)
 
 
-def for_later_releases(function, but=(FIRST_RELEASE,)):
-    for_releases(function, {name.removesuffix(".json") for name in os.listdir(RELEASED)} - set(but))
-
-
-def for_releases_with_shares(function):
-    for_later_releases(function, BEFORE_SHARES)
-
-
-def for_releases_with_proxy(function):
-    for_later_releases(function, BEFORE_PROXY)
-
-
-def for_proxies_without_options(function):
-    for_releases(function, set(BEFORE_OPTIONS) - set(BEFORE_PROXY))
-
-
-def for_releases_with_options(function):
-    for_later_releases(function, BEFORE_OPTIONS)
-
-
-def for_first_release_with_options(function):
-    for_releases(function, {"d92c2c1a"})
-
-
 def for_each_release(function):
-    """Defines a test for every release. The first release's test keeps the name of the decorated function."""
-    for_later_releases(function)
-    return bound_to(FIRST_RELEASE, function)
+    """Defines a test for each release whose interface is recorded."""
+    for_releases(function, [name.removesuffix(".json") for name in os.listdir(RELEASED)])
 
 
 # --- Settings

@@ -212,7 +212,7 @@ class Watch:
                 continue  # The line is incomplete, or is an error message.
             for event in answer.get("Events") or []:
                 kind = "DELETE" if event.get("type") in (1, "DELETE") else "PUT"
-                found.append((kind, _text(event["kv"]["key"]), _text(event["kv"].get("value", ""))))
+                found.append((kind, text_of(event["kv"]["key"]), text_of(event["kv"].get("value", ""))))
         return found
 
     def wait_for(self, *event, timeout=10):
@@ -323,7 +323,7 @@ class Cluster:
         """Returns {key: value} for all keys with `prefix`. With `stale`, the read is local and needs no quorum."""
         words = ["get", "--prefix", prefix, "-w", "json"] + (["--consistency=s"] if stale else [])
         answer = self._range_by_gateway(prefix, stale, nodes) or json.loads(self.ctl(*words, nodes=nodes))
-        return {_text(kv["key"]): _text(kv.get("value", "")) for kv in answer.get("kvs", [])}
+        return {text_of(kv["key"]): text_of(kv.get("value", "")) for kv in answer.get("kvs", [])}
 
     def _range_by_gateway(self, prefix, stale, nodes):
         """Reads keys through the JSON gateway, because tests poll often and each etcdctl run takes 30 ms of CPU.
@@ -513,7 +513,7 @@ def _openssl(*words):
     check(done.returncode == 0, f"openssl {words[0]}: {done.stderr}")
 
 
-def _text(field):
+def text_of(field):
     return base64.b64decode(field).decode("utf-8", "replace")
 
 

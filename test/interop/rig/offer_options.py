@@ -1,6 +1,6 @@
 """Captures how `shoal proxy` stores and reports route options, a maintenance and its local certificate authority.
 
-Compatibility tests compare the result with recordings of release d92c2c1a and later."""
+Compatibility tests compare the result with the recording of the last release."""
 import json
 import pathlib
 import re
@@ -14,7 +14,7 @@ from rig.released import start
 
 APP, WWW, WIKI, CLOSED = (f"{name}.example.com" for name in ("app", "www", "wiki", "closed"))
 ALICE, MESSAGE = login("alice", "secret"), "Back at 5 & 100% sure"
-# Maps each backend to its routes and their options. Together they use every option that d92c2c1a has.
+# Maps each backend to its routes and their options. Together they use every option but `redirect` and `respond`.
 BACKENDS = {
     "wiki": {WIKI: ["sticky=true", "compress=true", "request_header=X-Team: web shop", "response_header=X-Powered-By:",
                     "max_body=1K", f"redirect_from={WWW}", "redirect_status=301"],

@@ -1,6 +1,6 @@
 """Captures the format of the files in proxy.dir, and of the route list and metrics that `shoal proxy` reports.
 
-Compatibility tests compare the result with recordings of release 6494ee9 and later."""
+Compatibility tests compare the result with the recording of the last release."""
 import json
 import pathlib
 import re

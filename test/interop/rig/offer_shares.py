@@ -1,4 +1,4 @@
-"""Captures two formats that compatibility tests compare with recordings of release 50a9a1b and later.
+"""Captures two formats that compatibility tests compare with the recording of the last release.
 
 One is how `shoal share` rules, which split requests between versions, are stored and reported. The other is lease
 flags: etcd leases with agreed IDs, which tasks and sidecars create to signal each other during a drain."""

@@ -1,6 +1,6 @@
 """Captures the files in trust.dir, and the output of `shoal token`.
 
-Compatibility tests compare the result with recordings of release d92c2c1a and later."""
+Compatibility tests compare the result with the recording of the last release."""
 import json
 import pathlib
 import re

@@ -3,6 +3,8 @@ import os
 
 from rig import Skip
 
+LAST = "cb7de830"  # This is the commit of 1.0.0.
+
 
 def program_of(commit):
     folder = os.environ.get("SHOAL_TEST_RELEASED")

@@ -11,8 +11,8 @@ import signal
 import socket
 import subprocess
 
-from rig import (POOL, PYTHON, ROOT, SHOAL, check, etcd, free_port, http_get, merged, own_network, own_tmpfs, released,
-                 test, toml_text, wait_until)
+from rig import (POOL, PYTHON, ROOT, SHOAL, check, etcd, free_port, http_get, merged, own_network, own_tmpfs, test,
+                 toml_text, wait_until)
 from rig.cli.commands import at_the_default_place, begin, end, run
 from rig.clients import Traffic
 from rig.etcd_members import Place
@@ -195,23 +195,6 @@ def test_a_reload_without_a_control_socket_follows_an_explicit_on_hup(scene):
     reload(renews, says=["it got SIGHUP"])
     wait_until(lambda: starts(scene, "v2") == ["renews"], 20, "the new worker")
     check(forwards.running(), "the reload has killed the worker")
-
-
-@test(seconds=120, home="extra", needs_released=True)
-def test_shoal_renew_is_refused_by_released_tasks_and_their_reload_is_a_signal(scene):
-    haproxy, proxy, _ = site(scene, a={})
-    passed = released.start(scene.task(proxy, "passed", start=False), released.program_of("a81b911"))
-    binds = released.start(task_of(scene, proxy, "binds", start=False), released.program_of("6494ee9"))
-    haproxy.wait_in_rotation("passed", "binds")
-    for old in (passed, binds):
-        run(proxy, f"drain {old.name}")
-        run(proxy, f"renew a {old.name}", 1, [f"{old.name} cannot be renewed: its shoal is too old", "nothing was"])
-        check(old.members()[old.name]["tags"].get("wish") == "drain", "the request was taken for another wish")
-        run(old, "renew", 1, ["too old"])
-    reload(binds, code=1, says=["SIGHUP might kill its worker", "restart the task"])
-    reload(passed, says=["it got SIGHUP"])
-    wait_until(lambda: len(passed.worker.lines("start")) == 2, 20, "a second worker")
-    check(binds.running() and sorted(starts(scene, "v1")) == ["a", "binds"], "a worker was replaced")
 
 
 @test(seconds=120)

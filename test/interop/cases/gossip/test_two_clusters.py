@@ -3,7 +3,7 @@ addresses. Only an explicit join or a configured seed may merge them. Both use t
 same key or no key."""
 import shutil
 
-from rig import check, hold_true, http_get, merged, own_network, released, test, wait_until
+from rig import check, hold_true, http_get, merged, own_network, test, wait_until
 from rig.cli.blockers import get, with_http
 from rig.cli.http_port import sample
 from rig.clients import Load
@@ -122,17 +122,11 @@ def test_a_stock_agent_at_a_remembered_address_is_not_joined_until_somebody_says
     later.wait_status("staging-agent", "alive", 10)
 
 
-@test(seconds=90, home="extra", needs_released=True)
-def test_two_clusters_of_50a9a1b_do_merge_by_a_reused_address(scene):
-    """Proves that are_apart() detects a merge, by running an old release that has the bug."""
-    own_network()
-    old = released.program_of("50a9a1b")
-    production, staging = Environment(scene, "production", 1), Environment(scene, "staging", 2)
-    for environment in (production, staging):
-        environment.proxy.kill()
-        released.start(environment.proxy, old)
-    task = released.start(production.task(11, start=False), old)
-    production.wait_serves(11)
-    task.kill()
-    released.start(staging.task(11, start=False), old)
-    wait_until(lambda: not are_apart(scene), REMEMBERED_SECONDS + 15, "a merge", every=0.2)
+@test(seconds=60)
+def test_two_clusters_do_merge_if_a_task_joins_both(scene):
+    """Proves that are_apart() detects a merge."""
+    production, staging = two_environments(scene)
+    check(are_apart(scene), "the clusters have merged by themselves")
+    staging.seed += production.seed
+    staging.task(11)
+    wait_until(lambda: not are_apart(scene), 30, "a merge", every=0.2)

@@ -140,13 +140,11 @@ class MalformedWorker(FailingWorker):
 
 @test(seconds=90)
 def test_a_malformed_response_to_a_post_gets_502_as_packaged_or_as_doctor_advises(scene):
-    fresh, earlier = HAProxy(scene, "fresh"), with_earlier_last_try(HAProxy(scene, "earlier"))
-    # The second file loses a line too, so that there is a patch even if this HAProxy needs no new last try.
-    for haproxy, lines in ((fresh, "tcp-response"), (earlier, "hard-stop-after")):
-        config = pathlib.Path(haproxy.config)
-        config.write_text(re.sub(rf"(?m)^ *{lines} .*\n", "", config.read_text()))
-        patch(haproxy)
-    for haproxy in (HAProxy(scene), fresh, earlier):
+    fresh = HAProxy(scene, "fresh")
+    config = pathlib.Path(fresh.config)
+    config.write_text(re.sub(r"(?m)^ *tcp-response .*\n", "", config.read_text()))
+    patch(fresh)
+    for haproxy in (HAProxy(scene), fresh):
         worker = MalformedWorker()
         with open(haproxy.config, "a", encoding="utf-8") as f:
             f.write(f"    server malformed 127.0.0.1:{worker.server_address[1]}\n")

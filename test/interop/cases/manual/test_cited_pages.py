@@ -4,19 +4,9 @@ from pathlib import Path
 
 from rig import ROOT, check, documents, test
 
-# Released programs and their sample files name these pages and headings. Users still have those texts in their logs and
-# configuration files, so each page has to keep the heading, or a link with the same words.
-CITED_BY_RELEASES = {
-    "docs/etcd.md": [],
-    "docs/haproxy.md": ["A silent host", "Backups", "Reloads", "The hold", "Who may join a backend"],
-    "docs/operations.md": ["Servers that fail requests", "The removal floor"],
-    "docs/proxy.md": ["With your own haproxy.cfg"],
-    "docs/releases.md": [],
-    "docs/security.md": [],
-    "docs/troubleshooting.md": [],
-    "docs/workers.md": ["Health", "Idle connections", "Load feedback", "Several ports and backends", "Signals",
-                        "Terminal"],
-}
+# The messages of 1.0.0 name these pages, and its tasks keep running after an upgrade.
+CITED_BY_LAST_RELEASE = ["docs/haproxy.md", "docs/local-https.md", "docs/proxy.md", "docs/reference/route-options.md",
+                         "docs/reference/silent-hosts.md"]
 # A citation is a path, optionally with a quoted heading: either `"HEADING" in PATH` or `PATH, "HEADING"`.
 CITATION = re.compile(r'(?:"([\w .-]+)\\?" in )?(docs/[\w/-]+\.md)(?:, \\?"([\w .-]+)\\?")?')
 
@@ -30,8 +20,7 @@ def is_found(page, heading):
 
 @test(seconds=20)
 def test_the_pages_that_released_messages_cite_are_found(scene):
-    missing = [f"{page} {heading}" for page, headings in CITED_BY_RELEASES.items() for heading in ["", *headings]
-               if not is_found(page, heading)]
+    missing = [page for page in CITED_BY_LAST_RELEASE if not is_found(page, "")]
     check(not missing, f"the manual lacks {missing}")
 
 

@@ -9,10 +9,9 @@ from rig import PROGRAMS, PYTHON, SEED, SHOAL, Failure, check, need_namespaces, 
 from rig.chaos.cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, WITH_TOKENS, ChaosCluster, make_bridge
 from rig.chaos.etcd import Store, StoreFaults
 from rig.chaos.faults import Faults
-from rig.chaos.judge import CUT, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Verdict
+from rig.chaos.judge import NOT_EJECTED, Verdict
 from rig.chaos.ledger import Ledger
 from rig.chaos.releases import ReleaseFaults, VersionedCluster
-from rig.released import program_of
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
 LEDGERS = os.environ.get("SHOAL_TEST_CHAOS_LEDGERS")  # If set, the ledgers are saved in this directory.
@@ -95,16 +94,8 @@ def test_chaos_with_etcd_breaks_no_promise(scene):
     check_promises(scene, SECONDS / 2, uses_etcd=True)
 
 
-@test(seconds=100 + TO_SETTLE, needs_released=True)
-def test_chaos_finds_the_faults_of_a81b911(scene):
-    released = program_of("a81b911")
-    # The release a81b911 is known to mishandle all the faults below. answer_500 and silence run first, while all tasks
-    # and both sidecars are up. Later, another fault could make the checker tolerate their effects.
-    faults = (Faults.stranger_takes_address, Faults.reuse_address_while_sidecar_is_away, Faults.renew,
-              Faults.stop_after_reload_and_restart)
-    _, ledger = run_chaos(scene, released, {}, [(1, (Faults.answer_500,)), (1, (Faults.silence,)), (60, faults)])
-    verdict = Verdict(ledger)
-    found = verdict.breaches
-    scene.say(verdict.report().partition("\n")[0])
-    # A run usually finds all four violations. It may miss one, because each needs a request at the right moment.
-    check(len({WRONG_SERVICE, CUT, NOT_EJECTED, SILENT_HOST} & set(found)) >= 3, f"only found: {list(found)}")
+@test(seconds=40 + TO_SETTLE, home="extra")
+def test_chaos_finds_sidecars_that_eject_no_failing_task(scene):
+    _, ledger = run_chaos(scene, SHOAL, {}, [(1, (Faults.answer_500,))])
+    found = Verdict(ledger).breaches
+    check(NOT_EJECTED in found, f"only found: {list(found)}")

@@ -6,28 +6,23 @@ sample, and test/long runs the rest. A case is written `FEATURE... EVENT`, using
 events.py."""
 import itertools
 
-from rig import SHOAL, Failure, check, test
+from rig import SHOAL, check, test
 from rig.pairs import judge
 from rig.pairs.cluster import FILE, MODES, RUNTIME, SLOTS, Cluster
 from rig.pairs.events import EVENTS
 from rig.pairs.features import FEATURES
 from rig.pairs.ledger import Request
 from rig.pairs.model import DRAIN, MAINT, UNHEALTHY, Model
-from rig.released import program_of
 
-# The release 50a9a1b is known to fail these cases. Each value is the invariant that the release violates.
-RELEASED_FAULTS = {
-    "standby unhealthy": judge.FAILING,
-    "zones eject errors": judge.FAILING,
-    "hand_drain cookies address_reuse": judge.TAKEN,
-}
+# shoal has once failed these cases.
+REGRESSIONS = ["standby unhealthy", "zones eject errors", "hand_drain cookies address_reuse"]
 # In these cases, both features influence what happens to the server that the event affects.
 CONFLICTS = ["share eject errors", "standby eject errors", "eject floor errors", "eject cookies errors",
              "standby floor unhealthy", "hand_drain cookies unhealthy", "drain cookies address_reuse",
              "standby cookies reload"]
 # CI runs these cases. They include each feature and each event at least once.
 SAMPLE = {
-    RUNTIME: [*RELEASED_FAULTS, "attach kill", "eject reload", "tokens address_reuse"],
+    RUNTIME: [*REGRESSIONS, "attach kill", "eject reload", "tokens address_reuse"],
     SLOTS: ["hand_maint sidecar_restart", "share kill", "drain new_settings"],
     FILE: ["floor unhealthy", "maint address_reuse", "standby sidecar_restart", "cookies reload"],
 }
@@ -45,24 +40,9 @@ def triples():
             yield " ".join([*names, event])
 
 
-def play(scene, case, mode, program, **options):
-    *features, event = case.split()
-    Cluster(scene, mode, [FEATURES[name] for name in features], program, **options).run(EVENTS[event])
-
-
 def keeps_the_laws(case, mode):
-    return lambda scene: play(scene, case, mode, SHOAL)
-
-
-def release_breaks(case, law):
-    def run(scene):
-        found = "nothing"
-        try:
-            play(scene, case, RUNTIME, program_of("50a9a1b"), patience=4 * judge.WINDOW)
-        except Failure as failure:
-            found = str(failure)
-        check(law in found, f"expected a breach of {law}; found {found}")
-    return run
+    *features, event = case.split()
+    return lambda scene: Cluster(scene, mode, [FEATURES[name] for name in features], SHOAL).run(EVENTS[event])
 
 
 def add(pattern, case, function, **marks):
@@ -73,12 +53,10 @@ def add(pattern, case, function, **marks):
 
 def add_cases():
     pairs = map(" ".join, itertools.product(FEATURES, EVENTS))
-    for case, mode in itertools.product([*pairs, *triples(), *CONFLICTS, *RELEASED_FAULTS], MODES):
+    for case, mode in itertools.product([*pairs, *triples(), *CONFLICTS, *REGRESSIONS], MODES):
         if not any(mode in FEATURES[name].not_in for name in case.split()[:-1]):
             add(f"{{}}_by_{mode}", case, keeps_the_laws(case, mode),
                 home=None if case in SAMPLE[mode] else "long-pairs")
-    for case, law in RELEASED_FAULTS.items():
-        add("find_the_released_fault_of_{}", case, release_breaks(case, law), needs_released=True)
 
 
 add_cases()

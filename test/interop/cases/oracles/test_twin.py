@@ -13,7 +13,6 @@ import re
 
 from rig import SEED, check, test
 from rig.chaos.limits import is_stated
-from rig.released import program_of
 from rig.twin import keywords as twin_keywords, table as twin_table
 from rig.twin.compare import Twin
 from rig.twin.events import random_script
@@ -29,32 +28,10 @@ PATIENCE = float(os.environ.get("SHOAL_TEST_TWIN_PATIENCE", "30"))
 # servers out of date, so that process has to forward its clients' requests to the new process.
 DEFAULT_SCRIPT = "reload, stop a"
 
-# The release a81b911 is known to fail these (row, way) cases. Each value is a pattern for the failure message.
-RELEASED_FAULTS = {
-    ("slowstart", OPTIONS): "right at `reload`: capacity",
-    ("check_port", OPTIONS): "during `reload`: requests reach a",
-    ("httpchk_unverified", OPTIONS): "during `start-sick d`",
-    ("httpchk", OPTIONS): "a needless finding",
-    ("dynamic_cookie", OPTIONS): "reload: affinity",
-    ("stick_on", OPTIONS): "reload: affinity",
-    ("by_hand", OPTIONS): "reload: requests reach a",
-    ("state_file", SLOTS): "no finding names",
-    ("cut", OPTIONS): "reload: status",
-    ("ssl", DEFAULT_SERVER): "no finding names ssl",
-    ("send_proxy_v2", DEFAULT_SERVER): "no finding names send-proxy-v2",
-    ("ssl", OPTIONS): "start: status",
-    ("send_proxy_v2", OPTIONS): "start: status",
-    ("light_neighbour", OPTIONS): "start: shares",
-    ("hash_key", OPTIONS): "not on the list",
-    ("source", OPTIONS): "not on the list",
-    ("proxy_v2_options", OPTIONS): "not on the list",
-    ("allow_0rtt", OPTIONS): "not on the list",
-    ("no_ssl", OPTIONS): "not on the list",
-    ("hash_uri", OPTIONS): "restart a: keys moved",
-}
-# CI runs these cases. The failure "not on the list" only means that the old release rejected a keyword, so those cases,
-# except hash_key, are left to test/long.
-SAMPLE = [*(case for case, fault in RELEASED_FAULTS.items() if fault != "not on the list"), ("hash_key", OPTIONS),
+# CI runs these (row, way) cases. shoal has once failed most of them.
+SAMPLE = [*((row, OPTIONS) for row in """slowstart check_port httpchk_unverified httpchk dynamic_cookie stick_on by_hand
+                                         cut ssl send_proxy_v2 light_neighbour hash_uri hash_key""".split()),
+          ("state_file", SLOTS), ("ssl", DEFAULT_SERVER), ("send_proxy_v2", DEFAULT_SERVER),
           ("ssl", INHERIT), ("tcp", PLAIN), ("maxconn", FILE), ("no_retries", OPTIONS),
           ("on_marked_down_with_slots", DEFAULT_SERVER),
           *(("shipped", way) for way in (OPTIONS, SLOTS, FILE, RELOAD, PLAIN))]
@@ -97,20 +74,11 @@ def rewrite(path, pattern, replacement):
     pathlib.Path(path).write_text(text, "utf-8")
 
 
-def released_case(example, way, pattern):
-    def run(scene):
-        expect_faults(Twin(Pair(scene, example, way, program_of("a81b911")), 5), example.script, pattern)
-    return run
-
-
 def add_cases():
     for example in EXAMPLES.values():
         for way in example.ways(twin_keywords.VERSION):
             is_sampled = (example.name, way) in SAMPLE
             add(f"{example.name}_by_{way}", case(example, way), home=None if is_sampled else "long-twin")
-            if pattern := RELEASED_FAULTS.get((example.name, way)):
-                add(f"finds_the_released_fault_with_{example.name}_by_{way}", released_case(example, way, pattern),
-                    needs_released=True)
 
 
 add_cases()

@@ -2,7 +2,7 @@
 
 Each file is built from traits, such as a small maxconn. The original and the patched file then go through the same
 stress scenarios, called ordeals. CI runs selected cases. test/long also runs all ordeals on each trait and on random
-mixtures of traits, and checks that the selected cases detect the known bugs of earlier releases."""
+mixtures of traits."""
 import os
 import pathlib
 import re
@@ -11,43 +11,37 @@ import subprocess
 from rig import SEED, SHOAL, check, free_port, test, wait_until
 from rig.cli.doctor import CLEAN
 from rig.core.privileges import AS_ROOT, as_user, need_capabilities
-from rig.released import program_of
-from rig.twin.keywords import VERSION
 from rig.twin.ordeals import ALL_ORDEALS, Trial
 from rig.twin.whole_file import TRAITS, random_traits
 
 MIXTURES = 12
-# Maps a case's name to (traits, ordeal, failure). `failure` is text from the message with which the release 6494ee9
-# fails the case, or None if that release is not expected to fail.
+# Maps a case's name to (traits, ordeal). A patch of shoal's has once failed most of these cases.
 CHOSEN = {
-    "a_small_maxconn": ("small_process", "empty_backend", "a healthy backend waits"),
-    "a_small_maxconn_in_a_frontend": ("small_frontend", "empty_backend", "a healthy backend waits"),
-    "a_sorry_page_for_a_backend_without_tasks": ("sorry", "idle_clients", "418" if VERSION < (2, 7) else None),
-    "a_backend_without_tasks": ("legacy", "idle_clients", "503"),
-    "server_lines_that_stay": ("", "replaced_line", "503"),
-    "idle_clients": ("rules", "many_reloads", "waits for a timeout"),
-    "long_idle_clients": ("long_client", "many_reloads", "waits for a timeout"),
-    "an_inherited_observe": ("observe", "some_errors", "goes down"),
-    "a_patient_check": ("http_check patient_check", "failing_check", "goes down"),
-    "compression": ("compression", "two_dead_workers", None),
-    "a_queue_without_a_timeout": ("small_servers no_connect_timeout", "long_queue", "503"),
-    "the_clients_tls_name": ("client_tls", "idle_clients", "gets connection"),
-    "a_frontends_variable": ("frontend_variable", "idle_clients", "another worker"),
-}
-# The release d92c2c1a fails these cases, which have the same form.
-CHOSEN_LATER = {
-    "an_overridden_httpclose": ("close_then_keep_alive", "kept_connections", "closes a keep-alive connection"),
-    "httpclose_overridden_by_server_close": ("close_then_server_close", "kept_connections", "closes a keep-alive"),
-    "a_late_request_and_the_clients_tls_name": ("client_tls_on_lines", "late_requests", "late client gets connection"),
-    "a_late_request_and_the_proxy_protocol": ("client_tls_by_proxy_protocol", "late_requests", "late client gets conn"),
-    "a_late_request_and_a_frontends_variable": ("frontend_variable", "late_requests", "another worker"),
-    "a_route_by_a_servers_cookie": ("cookie_route", "returning_clients", "another backend"),
-    "a_computed_server": ("computed_server", "new_clients", "a new client gets"),
-    "connslots": ("connslots", "new_clients", "a new client gets 418"),
-    "a_response_that_names_its_server": ("server_in_response", "late_requests", "late client gets connection"),
-    "forwardfor_and_ipv6": ("ipv6_forwardfor", "late_requests", "x-forwarded-for"),
-    "originalto_and_ipv6": ("ipv6_originalto", "late_requests", "x-original-to"),
-    "option_forwarded": ("forwarded", "late_requests", "forwarded" if VERSION >= (2, 8) else None),
+    "a_small_maxconn": ("small_process", "empty_backend"),
+    "a_small_maxconn_in_a_frontend": ("small_frontend", "empty_backend"),
+    "a_sorry_page_for_a_backend_without_tasks": ("sorry", "idle_clients"),
+    "a_backend_without_tasks": ("legacy", "idle_clients"),
+    "server_lines_that_stay": ("", "replaced_line"),
+    "idle_clients": ("rules", "many_reloads"),
+    "long_idle_clients": ("long_client", "many_reloads"),
+    "an_inherited_observe": ("observe", "some_errors"),
+    "a_patient_check": ("http_check patient_check", "failing_check"),
+    "compression": ("compression", "two_dead_workers"),
+    "a_queue_without_a_timeout": ("small_servers no_connect_timeout", "long_queue"),
+    "the_clients_tls_name": ("client_tls", "idle_clients"),
+    "a_frontends_variable": ("frontend_variable", "idle_clients"),
+    "an_overridden_httpclose": ("close_then_keep_alive", "kept_connections"),
+    "httpclose_overridden_by_server_close": ("close_then_server_close", "kept_connections"),
+    "a_late_request_and_the_clients_tls_name": ("client_tls_on_lines", "late_requests"),
+    "a_late_request_and_the_proxy_protocol": ("client_tls_by_proxy_protocol", "late_requests"),
+    "a_late_request_and_a_frontends_variable": ("frontend_variable", "late_requests"),
+    "a_route_by_a_servers_cookie": ("cookie_route", "returning_clients"),
+    "a_computed_server": ("computed_server", "new_clients"),
+    "connslots": ("connslots", "new_clients"),
+    "a_response_that_names_its_server": ("server_in_response", "late_requests"),
+    "forwardfor_and_ipv6": ("ipv6_forwardfor", "late_requests"),
+    "originalto_and_ipv6": ("ipv6_originalto", "late_requests"),
+    "option_forwarded": ("forwarded", "late_requests"),
 }
 SLOW = ("long_idle_clients", "a_patient_check", "a_queue_without_a_timeout", "httpclose_overridden_by_server_close",
         "a_late_request_and_the_proxy_protocol", "a_response_that_names_its_server", "forwardfor_and_ipv6",
@@ -81,9 +75,9 @@ def add(name, function, **marks):
     globals()[function.__name__] = test(seconds=300, **marks)(function)
 
 
-def faults_of(scene, traits, ordeals, binary=SHOAL):
+def faults_of(scene, traits, ordeals, spoil=None):
     scene.say(f"traits: {' '.join(traits)}")
-    return Trial(scene, traits, binary, keeps_lines="replaced_line" in ordeals).run(ordeals)
+    return Trial(scene, traits, keeps_lines="replaced_line" in ordeals, spoil=spoil).run(ordeals)
 
 
 def case(traits, ordeals):
@@ -93,21 +87,10 @@ def case(traits, ordeals):
     return run
 
 
-def released_case(traits, ordeal, harm, release):
-    def run(scene):
-        faults = faults_of(scene, traits, [ordeal], program_of(release))
-        check(any(harm in fault for fault in faults), f"`{harm}` is not among {faults}")
-    return run
-
-
 def add_cases():
-    for name, (traits, ordeal, harm) in (CHOSEN | CHOSEN_LATER).items():
+    for name, (traits, ordeal) in CHOSEN.items():
         add(f"patch_is_no_worse_with_{name}", case(traits.split(), [ordeal]),
             home="long-twin" if name in SLOW else None)
-        if harm:
-            release = "6494ee9" if name in CHOSEN else "d92c2c1a"
-            add(f"finds_that_the_released_patch_is_worse_with_{name}",
-                released_case(traits.split(), ordeal, harm, release), home="long-twin", needs_released=True)
     for trait in TRAITS:
         add(f"patch_is_nowhere_worse_with_the_trait_{trait}", case([trait], ALL_ORDEALS), home="long-twin")
     for number in range(MIXTURES):
@@ -118,9 +101,17 @@ def add_cases():
 add_cases()
 
 
-def refusals_without_root(scene, binary):
-    """Starts an unprivileged HAProxy, with a private /dev/shm, on each of two patched files. Returns the log of each
-    HAProxy that fails to start."""
+@test(seconds=120)
+def test_twin_finds_a_patch_that_closes_kept_connections(scene):
+    def spoil(text):
+        return re.sub(r"(?m)^ *option idle-close-on-response.*\n", "", text)
+    faults = faults_of(scene, [], ["kept_connections"], spoil)
+    check(any("closes a keep-alive connection" in fault for fault in faults), f"the faults are {faults}")
+
+
+def refusals_without_root(scene, spoil=str):
+    """Starts an unprivileged HAProxy, with a private /dev/shm, on each of two patched files. `spoil` edits their text.
+    Returns the log of each HAProxy that fails to start."""
     need_capabilities("sys_admin")
     os.chmod(scene.dir, 0o755)
     refusals = []
@@ -128,10 +119,11 @@ def refusals_without_root(scene, binary):
         path, port = pathlib.Path(scene.path(f"etc{number}/haproxy.cfg")), free_port()
         path.parent.mkdir()
         path.write_text(WITHOUT_SOCKET.format(more=more, port=port, tcp_port=free_port()))
-        diff = subprocess.run([binary, "doctor", "--diff", path.name], cwd=path.parent, env=CLEAN, capture_output=True,
+        diff = subprocess.run([SHOAL, "doctor", "--diff", path.name], cwd=path.parent, env=CLEAN, capture_output=True,
                               timeout=60, check=False).stdout
         subprocess.run(["patch", "-p0"], cwd=path.parent, input=diff, capture_output=True, timeout=30, check=True)
         check(len(re.findall(r"(?m)^ +server next", path.read_text())) == 2, "the patch has no hand-over")
+        path.write_text(spoil(path.read_text()))
         haproxy = scene.run(f"haproxy{number}", [
             *AS_ROOT, "unshare", "--mount", "sh", "-c", 'mount -t tmpfs tmpfs /dev/shm && exec "$@"', "sh", *as_user(),
             "haproxy", "-W", "-db", "-f", str(path)])
@@ -142,11 +134,11 @@ def refusals_without_root(scene, binary):
 
 @test(seconds=120)
 def test_twin_patch_is_no_worse_with_a_haproxy_that_no_root_starts(scene):
-    refusals = refusals_without_root(scene, SHOAL)
+    refusals = refusals_without_root(scene)
     check(not refusals, f"HAProxy does not start: {refusals}")
 
 
-@test(seconds=120, home="long-twin", needs_released=True)
-def test_twin_finds_that_the_released_patch_is_worse_with_a_haproxy_that_no_root_starts(scene):
-    refusals = refusals_without_root(scene, program_of("6494ee9"))
+@test(seconds=120, home="long-twin")
+def test_twin_finds_a_patch_whose_sockets_only_root_can_create(scene):
+    refusals = refusals_without_root(scene, lambda text: text.replace("/dev/shm", "/var/run"))
     check(len(refusals) == 2 and all("/var/run" in said for said in refusals), f"HAProxy says: {refusals}")

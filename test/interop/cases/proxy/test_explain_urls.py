@@ -4,7 +4,7 @@ import json
 import pathlib
 import subprocess
 
-from rig import check, etcd, free_port, own_run_directory, released, test, wait_until
+from rig import check, etcd, free_port, own_run_directory, test, wait_until
 from rig.cli.commands import asking, run, said
 from rig.cli.pipeline import Pipeline
 from rig.proxy.authorities import Authority
@@ -134,16 +134,6 @@ def test_explain_tells_of_redirects_and_missing_certificates(scene):
         f"https://{APP}:{plain}/": ["not_listening", f"on port {secure}"],
     }, ["--cacert", authority.ca_file, "--connect-to", f":80:127.0.0.1:{plain}",
         "--connect-to", f":443:127.0.0.1:{secure}", "--connect-to", "::127.0.0.1:"])
-
-
-@test(home="extra", needs_released=True)
-def test_explain_names_a_proxy_that_is_too_old_for_urls(scene):
-    old = Proxy(scene, "older", start=False)
-    released.start(old, released.program_of("6494ee9"))
-    run(old, f"explain http://{APP}", 1, ["too old"])
-    outside = Pipeline()
-    outside.key = scene.key
-    check("too old" in outside.run("explain", APP, code=1, join=old.gossip), "from outside, it gives no reason")
 
 
 def check_from_outside(scene, source):

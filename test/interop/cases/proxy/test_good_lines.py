@@ -6,7 +6,7 @@ import re
 import signal
 import socket
 
-from rig import accepts_tcp, check, free_port, hold_true, http_get, keeping, released, test, wait_until
+from rig import accepts_tcp, check, free_port, hold_true, http_get, keeping, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import said
 from rig.cli.http_port import sample
@@ -177,17 +177,16 @@ def test_a_rule_for_all_services_that_has_lost_its_file_is_never_left_out(scene)
 
 
 @test(seconds=240)
-def test_lines_that_an_older_release_has_saved_untried_disturb_no_client_after_an_update(scene):
-    site = Site(scene, start=False)
-    released.start(site.proxy, released.program_of("d92c2c1a"))
+def test_saved_lines_that_have_never_served_disturb_no_client(scene):
+    site = Site(scene)
     serving_task(scene, site.proxy, "web", APP)
     with socket.create_server(("127.0.0.1", 0)) as taken:
-        site.write_lines({"sections": exporter(f"127.0.0.1:{taken.getsockname()[1]}")})
-        site.proxy.signal(signal.SIGHUP)
-        site.proxy.log.wait_for("cannot bind socket", 60)
-        check("metrics" in str(site.saved_lines()), "the older release has not saved the lines")
+        untried = {"sections": exporter(f"127.0.0.1:{taken.getsockname()[1]}")}
         site.proxy.signal(signal.SIGALRM)
         site.proxy.wait(20)
+        site.write_lines(untried)
+        # Releases before 1.0.0 saved lines as soon as they had passed `haproxy -c`.
+        (site.dir / "lines.json").write_text(json.dumps({**site.saved_lines(), **untried}), encoding="utf-8")
         check(site.lines_in_force() == "good", "HAProxy has the new lines")
         load = RoutedLoad([site.client], {APP: "web"}, threads=2)
         start_beside(site.proxy)

@@ -5,7 +5,7 @@ import os
 import signal
 import time
 
-from rig import KEY_TEXT, POOL, check, etcd, own_run_directory, released, test, wait_until
+from rig import KEY_TEXT, POOL, check, etcd, own_run_directory, test
 from rig.cli.commands import begin, end, run
 from rig.cli.pipeline import Pipeline
 from rig.clients import HeldRequest
@@ -185,18 +185,3 @@ def test_a_maintenance_names_a_plain_sidecar_that_keeps_sending_requests(scene):
     check_page(proxy)
     run(sidecar, f"ready --backend {POOL}")
     proxy.client.expect({APP: "both"})
-
-
-@test(home="extra", needs_released=True)
-def test_a_maintenance_names_an_older_proxy(scene):
-    old = Proxy(scene, "older", start=False)
-    released.start(old, released.program_of("6494ee9"))
-    new = Proxy(scene, "newer", join=[old])
-    web = serving_task(scene, new, "web", APP)
-    wait_until(lambda: old.client.who(APP) == web.name, 30, "the older proxy to serve")
-    run(old, f"maint --backend {APP}", 1, ["too old", "--join"])
-    run(new, f"maint --backend {APP}", 1, ["not confirmed by older", "too old"])
-    check_page(new)
-    old.client.expect({APP: "web"})
-    run(new, f"ready --backend {APP}")
-    new.client.expect({APP: "web"})

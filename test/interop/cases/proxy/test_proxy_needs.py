@@ -12,7 +12,7 @@ import subprocess
 import time
 
 from rig import (SHOAL, accepts_tcp, check, children_of, free_port, hold_true, is_running, own_network, own_tmpfs,
-                 released, runtime, test, wait_until)
+                 runtime, test, wait_until)
 from rig.cli import doctor
 from rig.cli.commands import said
 from rig.proxy.authorities import Authority, Pebble
@@ -212,13 +212,17 @@ def test_on_a_read_only_disk_haproxy_serves_on_and_a_start_says_why_it_fails(sce
     remount("rw")
 
 
-def check_replacement_keeps_https(scene, first_program):
+def check_replacement_keeps_https(scene, has_record):
     own_network()
     subprocess.run(["sysctl", "-q", "net.ipv4.ip_unprivileged_port_start=0"], check=True)
     proxy = Proxy(scene, start=False)
     flags = ["proxy", "--local", "--proxy-dir", proxy.dir, "--control-socket", "off"]
-    first = scene.run("first", [first_program, *flags, "--proxy-ca", "local"], env={"PATH": "/usr/sbin:/usr/bin"})
+    first = scene.run("first", [SHOAL, *flags, "--proxy-ca", "local"], env={"PATH": "/usr/sbin:/usr/bin"})
     wait_until(lambda: accepts_tcp("127.0.0.1:443"), 60, "port 443")
+    if not has_record:  # Releases before 1.0.0 did not write this file.
+        sources = pathlib.Path(proxy.dir, "https-sources")
+        wait_until(sources.exists, 20, "the record of the sources")
+        sources.unlink()
 
     def check_refused(*more, says):
         attempt = scene.run("attempt", [SHOAL, *flags, "--replace", *more], env={"PATH": "/usr/sbin:/usr/bin"})
@@ -227,7 +231,7 @@ def check_replacement_keeps_https(scene, first_program):
               f"--replace is not refused with {says}:\n{attempt.log.tail(3)}")
 
     check_refused(says="would close the HTTPS port")
-    if first_program == SHOAL:
+    if has_record:
         check_refused("--proxy-https", "443", says="would drop certificates.*--proxy-ca")
     second = scene.run("second", [SHOAL, *flags, "--replace", "--proxy-ca", "local"])
     check(first.wait(30) == 0 and accepts_tcp("127.0.0.1:443"), "the same flags are refused")
@@ -239,12 +243,12 @@ def check_replacement_keeps_https(scene, first_program):
 
 @test()
 def test_a_replacement_without_the_flags_for_certificates_is_refused(scene):
-    check_replacement_keeps_https(scene, SHOAL)
+    check_replacement_keeps_https(scene, has_record=True)
 
 
 @test()
-def test_a_replacement_of_an_older_release_without_the_flags_for_certificates_is_refused(scene):
-    check_replacement_keeps_https(scene, released.program_of("d92c2c1a"))
+def test_a_replacement_without_the_flags_for_certificates_is_refused_without_a_record_of_the_sources(scene):
+    check_replacement_keeps_https(scene, has_record=False)
 
 
 @test(seconds=240)

@@ -6,7 +6,7 @@ import signal
 import threading
 import types
 
-from rig import PYTHON, WORKER, check, free_port, hold_true, merged, released, test, wait_until
+from rig import PYTHON, WORKER, check, free_port, hold_true, merged, test, wait_until
 from rig.cli.commands import end, run
 from rig.etcd import Cluster
 from rig.probation import Site, await_probation
@@ -290,16 +290,6 @@ def test_a_reload_says_that_an_option_waits_for_the_other_task(scene):
     check(proxy.client.get("web.test").headers["x-tag"] == "1", "the option is not in force")
 
 
-@test(seconds=90, home="extra", needs_released=True)
-def test_a_reload_fails_if_a_released_task_keeps_a_variable(scene):
-    site = Site(scene, "")
-    task = site.proxy.wait_serving(released.start(site.task("a"), released.program_of("d92c2c1a")))
-    started = pathlib.Path(f"/proc/{task.pid}/environ").read_text(encoding="utf-8")
-    variables = dict(variable.split("=", 1) for variable in started.split("\0") if variable)
-    reload_unit(task, 1, ["changed variables: SECRET", "restart the task"], **variables, SECRET="new")
-    reload_unit(task, says=["older shoal"], **variables)
-
-
 @test(seconds=60)
 def test_a_reload_changes_the_routes_of_an_attached_server_and_sighup_does_too(scene):
     proxy, port = Proxy(scene), free_port()
@@ -325,12 +315,3 @@ def test_a_reload_keeps_to_the_routes_of_the_token(scene):
     rewrite(task, {})
     reload_unit(task, 1, ["restart"], SHOAL_TOKEN=proxy.token(f"--backend web --route {APP}").text)
     proxy.client.expect({f"www.{APP}": "web", SHOP: 404})
-
-
-@test(seconds=60)
-def test_a_reload_refuses_changed_routes_while_a_released_proxy_runs(scene):
-    proxy = released.start(Proxy(scene, start=False), released.program_of("d92c2c1a"))
-    task = serving_task(scene, proxy, "web", "old.test", backend="web")
-    reload_with(task, 1, ["too old to change the routes", "restart the task"], route=["new.test"])
-    reload_with(task)
-    proxy.client.expect({"old.test": "web", "new.test": 404})

@@ -5,7 +5,7 @@ import os
 import random
 import signal
 
-from rig import KEY_TEXT, ROOT, check, etcd, free_port, own_network, own_run_directory, released, test, wait_until
+from rig import KEY_TEXT, ROOT, check, etcd, free_port, own_network, own_run_directory, test, wait_until
 from rig.cli.commands import at_the_default_place
 from rig.cli.pipeline import Pipeline
 from rig.proxy.proxy import Proxy, routed_task, serving_task
@@ -143,21 +143,6 @@ def test_ten_thousand_long_routes_are_listed_from_outside(scene):
     local = proxy.command("routes", "-o", "json")
     for outside in (Outside(scene, proxy), Outside(scene, source=source)):
         check(outside.run("routes", "-o", "json") == local, "the list differs from the proxy's own")
-
-
-@test(home="extra", needs_released=True)
-def test_an_older_proxy_is_named_and_copies_the_removal(scene):
-    old = Proxy(scene, "older", start=False)
-    released.start(old, released.program_of("6494ee9"))
-    outside = Outside(scene, old)
-    outside.run("routes", code=1, says=["older: its version of shoal is too old"])
-    new = Proxy(scene, "newer", join=[old])
-    retire(scene, [old, new])
-    outside.run("routes", says=[OLD, "without older", "too old"])
-    outside.run("routes", "--remove", OLD, says=[f"removed {OLD}", "not confirmed by older"])
-    wait_until(lambda: not old.routes(), 20, "the older proxy to copy the removal")
-    serving_task(scene, new, "web", APP)
-    outside.run("doctor", code=1, says=["older: its version of shoal is too old", "1 of 2"])
 
 
 @test()

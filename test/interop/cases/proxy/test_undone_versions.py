@@ -3,14 +3,11 @@ import pathlib
 import signal
 import time
 
-import offer
 from rig import PROGRAMS, PYTHON, check, hold_true, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import end, run, with_warning
 from rig.proxy.options import option_task
-from rig.proxy.proxy import Proxy
 from rig.proxy.versioned_site import ALICE, APP, AUTH, WRONG_ALLOW, Site, Visitors
-from rig.released import program_of, start
 
 OTHER = "other.test"
 API = f"{OTHER}/api"
@@ -112,24 +109,6 @@ def test_a_new_version_does_not_get_the_route_of_a_backend_that_restarts(scene):
     check(other.stop() == 0, "the task's exit code")
     site.deploy("version=v3", site.task("v3", routes=(APP, OTHER)))
     wait_until(lambda: site.client.who(OTHER) == "v3", 10, "the route to move on purpose")
-
-
-@offer.for_first_release_with_options
-@test(seconds=150, needs_released=True)
-def test_a_released_proxy_copies_a_new_route_and_its_removal(scene, commit):
-    site = Site(scene)
-    start_other(site)
-    site.start("v1")
-    site.deploy("version=v2 --keep-old", site.task("v2", routes=(APP, API)))
-    released = start(Proxy(scene, "released", site.proxies, start=False), program_of(commit))
-    released.wait_state(API, "active")
-    check(not released.routes()[API].get("options"), f"the released proxy has {released.routes()[API]}")
-    site.deploy("--rollback")
-    # The released proxy restores the route for as long as a task claims it.
-    doctor.wait_for(site.proxy, f"{API} the route is left from a version that was rolled back")
-    run(site.proxy, "drain --backend web --tag version=v2 --stop")
-    site.proxy.remove(API)
-    wait_until(lambda: released.client.who(API) == "other", 20, "the other service to get the requests")
 
 
 @test(seconds=150)

@@ -8,7 +8,7 @@ import signal
 import socket
 import subprocess
 
-from rig import KEY_TEXT, ROOT, SHOAL, HAProxy, check, free_port, http_get, released, runtime, test, wait_until
+from rig import KEY_TEXT, ROOT, SHOAL, HAProxy, check, free_port, http_get, runtime, test, wait_until
 from rig.haproxy.supervised import Supervised
 from rig.haproxy.written_file import Reloading, Written
 from rig.proxy.proxy import Proxy
@@ -139,15 +139,3 @@ def test_a_unit_reload_fails_for_variables_that_are_not_in_force(scene):
     for step in "install", "use":
         proxy.command("keys", step, NEW_KEY)
     reload(proxy)
-
-
-@test()
-def test_a_unit_reload_signals_an_older_release_and_says_what_is_unknown(scene):
-    for shoal in Proxy(scene, start=False), scene.member("sidecar", start=False):
-        released.start(shoal, released.program_of("d92c2c1a"))
-        rewrite(shoal, {"log": {"level": "info"}})
-        reload(shoal, "warning", "older shoal", code=0)
-        wait_until(lambda shoal=shoal: shoal.log.count("changed settings are in force"), 10, "the SIGHUP")
-        reload(shoal, "ADDED", env={"ADDED": "1"})
-        rewrite(shoal, {"log": {"level": "loud"}})
-        reload(shoal, 'log.level = "loud"')

@@ -4,13 +4,11 @@ import pathlib
 import signal
 import time
 
-import offer
-from rig import PROGRAMS, PYTHON, SHOAL, check, hold_true, test, wait_until
+from rig import PROGRAMS, PYTHON, check, hold_true, test, wait_until
 from rig.cli import doctor
 from rig.cli.commands import end, run
 from rig.proxy.options import option_task
 from rig.proxy.versioned_site import ALICE, APP, AUTH, WRONG_ALLOW, Site, Visitors
-from rig.released import program_of, start
 
 
 def check_no_leak(task, path="/"):
@@ -358,27 +356,3 @@ def test_a_share_that_ends_by_itself_keeps_its_protection_until_a_command(scene)
     doctor.wait_for(site.proxy, "keep the auth or allow of version=v1.*shoal share web")
     site.share("version=v2 100%", ["the protection is loosened"])
     site.expect({APP: "v2"})
-
-
-@offer.for_first_release_with_options
-@test(seconds=150, needs_released=True)
-def test_an_upgrade_keeps_the_protection_of_a_version_on_standby_until_a_command(scene, commit):
-    site = Site(scene, program=program_of(commit))
-    site.start("v1", AUTH)
-    site.share("version=v1 100%")
-    site.start("v2", state="standby")
-    site.share("version=v2 100%")
-    site.expect({APP: 401})
-    check(site.proxy.stop() == 0, "the proxy's exit code")
-    start(site.proxy, SHOAL)
-    wait_until(lambda: site.who(ALICE) == "v2", 40, "the upgraded proxy to serve")
-    hold_true(lambda: site.who() == 401, 3, "the password stays")
-    site.share("version=v2 100%", ["the protection is loosened"])
-    site.expect({APP: "v2"})
-
-    site.share("version=v1 100%")
-    check(site.proxy.stop() == 0, "the proxy's exit code")
-    check(",version=v1," in pathlib.Path(site.proxy.dir, "routes.map").read_text("utf-8"), "the file has no version")
-    start(site.proxy, program_of(commit))
-    wait_until(lambda: site.who(ALICE) == "v1", 40, "the downgraded proxy to serve")
-    site.expect({APP: 401})

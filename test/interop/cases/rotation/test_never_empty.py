@@ -11,15 +11,14 @@ import csv
 import threading
 import time
 
-from rig import GRACE_SECONDS, POOL, SHOAL, check, released, test, wait_until
+from rig import GRACE_SECONDS, POOL, check, test, wait_until
 from rig.address_reuse import OTHER
-from rig.clients import Traffic
 from rig.modes import MODES, site_of
 from rig.plain_server import PlainServer
 
 # "hold": False omits the HAProxy rules that make requests wait for a server, so an empty backend causes a 503 at once.
 SITE = {"hold": False, "more": {"haproxy": {"grace": f"{GRACE_SECONDS}s"}}}
-RELEASE, PORT = "50a9a1b", 9000
+PORT = 9000
 PAST_THE_GRACE = GRACE_SECONDS + 2
 # A restarted sidecar finds servers in HAProxy, and waits 60 s to hear from their tasks before it treats those tasks as
 # failed.
@@ -127,11 +126,11 @@ def test_a_new_task_serves_before_the_etcd_key_of_a_dead_one_at_its_address_expi
         site.wait_answers("new", "stays")
 
 
-def attach(site, host, name, backend, program):
+def attach(site, host, name, backend):
     """Starts a task for the running server on PORT. The task takes 1 s to become ready, so that the sidecars see it in
     the state `starting`."""
     settings = {"role": "task", "task": {"backend": backend, "attach": PORT}, "worker": {"ready": "delay:1s"}}
-    return released.start(site.shoal(host, name, settings), program)
+    return site.shoal(host, name, settings).start()
 
 
 def serving_nodes(proxy):
@@ -145,52 +144,27 @@ def kill(site, *tasks):
     site.wait_lifelines(0)
 
 
-@test(seconds=180, home="extra", needs_released=True)
-def test_never_empty_while_this_or_a_released_shoal_is_killed_beside_an_attached_server(scene):
-    servers, old_program = {POOL: "current", OTHER: "released"}, released.program_of(RELEASE)
+@test(seconds=180, home="extra")
+def test_never_empty_while_shoal_is_killed_beside_an_attached_server(scene):
+    servers = {POOL: "first", OTHER: "second"}
     with site_of(scene, 3, **SITE) as site:
-        def start(turn, program):
-            tasks = attach(site, 2, f"a{turn}", POOL, SHOAL), attach(site, 3, f"b{turn}", OTHER, program)
+        def start(turn):
+            tasks = attach(site, 2, f"a{turn}", POOL), attach(site, 3, f"b{turn}", OTHER)
             site.wait_lifelines(2)
             site.wait_all(lambda proxy: {task.name for task in tasks} <= serving_nodes(proxy), "the new tasks to serve")
             wait_served(site, servers)
             return tasks
 
-        PlainServer(site.hosts, 2, PORT, "current")
-        PlainServer(site.hosts, 3, PORT, "released")
-        tasks = start(1, old_program)
+        PlainServer(site.hosts, 2, PORT, "first")
+        PlainServer(site.hosts, 3, PORT, "second")
+        tasks = start(1)
         with always_served(site, servers, "without shoal"):
             kill(site, *tasks)
             site.wait_failed("a1", "b1")
             time.sleep(PAST_THE_GRACE)
-        # Restart the tasks after gossip has declared them failed, and check only the current build's backend. The older
-        # release's backend is briefly empty, which the next test covers.
-        with always_served(site, {POOL: "current"}, "around a late restart"):
-            tasks = start(2, old_program)
-        with always_served(site, servers, "around a restart or an upgrade at once"):
+        with always_served(site, servers, "around a late restart"):
+            tasks = start(2)
+        with always_served(site, servers, "around a restart at once"):
             kill(site, *tasks)
-            start(3, SHOAL)
+            start(3)
             site.wait_failed("a2", "b2")
-
-
-@test(seconds=120, home="extra", needs_released=True)
-def test_the_hold_covers_the_restart_of_a_released_shoal_beside_an_attached_server(scene):
-    """With a task of the older release, the backend is empty from the task's restart until the task is ready.
-
-    No request fails, because HAProxy makes requests wait for a server."""
-    program = released.program_of(RELEASE)
-    with site_of(scene, 2, modes=("runtime",)) as site:
-        haproxy = site.proxies[0].haproxy
-        PlainServer(site.hosts, 2, PORT, "only")
-        task = attach(site, 2, "first", OTHER, program)  # OTHER is the frontend's default backend.
-        haproxy.wait_in_rotation("first", pool=OTHER)
-        with Traffic(haproxy.http_port, rate=10) as traffic:
-            for name in ("soon", "late"):
-                site.wait_lifelines(1)
-                kill(site, task)
-                if name == "late":
-                    site.wait_failed(task.name)
-                task = attach(site, 2, name, OTHER, program)
-                haproxy.wait_in_rotation(name, pool=OTHER)
-            traffic.wait(10)
-        check(not traffic.failed(), f"{traffic.failed()}")

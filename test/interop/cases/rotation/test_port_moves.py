@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import time
 
-from rig import POOL, PYTHON, WORKER, Failure, HAProxy, check, etcd, merged, released, test, wait_until
+from rig import POOL, PYTHON, WORKER, Failure, HAProxy, check, etcd, merged, test, wait_until
 from rig.address_reuse import OTHER
 from rig.clients import HeldRequest, Load, ask
 from rig.haproxy.written_file import Reloading
@@ -109,19 +109,6 @@ def test_a_task_moves_in_two_backends_by_gossip_and_etcd_and_keeps_its_server_th
     check(open_ports(haproxy) == [port] and ask(haproxy.http_port)[0] == "v2", f"servers: {haproxy.servers()}")
 
 
-@test(seconds=120, home="extra", needs_released=True)
-def test_a_task_moves_to_no_other_port_beside_a_released_sidecar(scene):
-    haproxy = HAProxy(scene).start()
-    sidecar = released.start(scene.sidecar(haproxy, start=False), released.program_of("6494ee9"))
-    task = scene.task(sidecar, "web", more=install(scene, "v1"))
-    haproxy.wait_in_rotation("web")
-    ports, load = open_ports(haproxy), light_load(haproxy)
-    install(scene, "v2")
-    check(not (failure := renew(task)), failure)
-    check(ask(haproxy.http_port)[0] == "v2" and open_ports(haproxy) == ports, f"servers: {haproxy.servers()}")
-    check_served([load], "v1", "v2")
-
-
 def reload(task):
     """Renews the worker as `systemctl reload` does. Returns the error message, or "" on success."""
     done = subprocess.run([*task.inside, task.binary, "renew", "--reload", str(task.pid)], timeout=90, check=False,
@@ -156,15 +143,6 @@ def test_a_task_keeps_its_port_when_the_sidecar_of_etcd_has_stopped(scene):
     check_served([load], "v1")
     check("shoal force-leave proxy" in (failure := reload(task)), f"the next renewal says: {failure!r}")
     task.command("force-leave", "proxy")
-    check_renews_on_the_same_port(scene, task, haproxy, ports)
-
-
-@test(seconds=120, home="extra", needs_released=True)
-def test_a_task_keeps_its_port_when_one_sidecar_of_etcd_is_a_released_one(scene):
-    store, haproxy = etcd.Cluster(scene), HAProxy(scene).start()
-    released.start(scene.sidecar(haproxy, more=store.settings(), start=False), released.program_of("6494ee9"))
-    scene.sidecar(HAProxy(scene, "second").start(), "current", more=store.settings())
-    task, ports = etcd_task(scene, store, haproxy)
     check_renews_on_the_same_port(scene, task, haproxy, ports)
 
 

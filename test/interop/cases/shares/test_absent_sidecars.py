@@ -174,20 +174,6 @@ def test_a_rollback_with_etcd_alone_acts_where_it_can_and_names_the_absent_sidec
 
 
 @test(seconds=120)
-def test_a_rule_with_etcd_alone_names_a_frozen_older_sidecar_after_its_lease_has_ended(scene):
-    site = Site(scene, by_etcd=True)
-    site.second.signal(signal.SIGSTOP)
-    try:
-        for key, name in site.etcd.get(f"_shoal:{etcd.PREFIX}:haproxy/").items():
-            if name == "second":
-                site.etcd.delete(key)  # An older sidecar does not write this key.
-        run(site.first, f"share {POOL} version=v1 100% --timeout 15s", 1, ["second", "its lease in etcd has expired"])
-    finally:
-        site.second.signal(signal.SIGCONT)
-    run(site.first, f"share {POOL} version=v1 100%")
-
-
-@test(seconds=120)
 def test_a_failed_deployment_keeps_the_tasks_of_a_haproxy_whose_sidecar_went_absent_after_the_switch(scene):
     site = Site(scene)
     with Traffic(site.haproxies[0].http_port, rate=30):

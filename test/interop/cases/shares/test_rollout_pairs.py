@@ -3,7 +3,6 @@
 Spill-over means that a version with 0% of the requests gets some anyway, because the active version is overloaded."""
 from rig import check, test, wait_until
 from rig.clients import COOKIES
-from rig.released import program_of, start
 from rig.shares.services import LONG, side_by_side
 from rig.shares.visitors import failed, versions_of
 from rig.workers import EJECT
@@ -57,24 +56,6 @@ def fails_for_bound_clients(service):
 @test(seconds=180, home=LONG)
 def test_rollout_beside_cookies_rolls_back_without_a_control(scene):
     side_by_side(scene, {"web": fails_for_bound_clients}, lines=COOKIES)
-
-
-def with_a_released_sidecar(service):
-    service.site.sidecar.stop()
-    start(service.site.sidecar, program_of("50a9a1b"))
-    service.start("v1")
-    tasks = service.stage("v2", 1, "status=500")
-    service.visitors()
-    rollout = service.rollout("v2")
-    check(rollout.check_ends(1, "rolled_back")["serving"] == ["(others)"], rollout)
-    check("older version" in rollout.notes(), rollout.notes())
-    service.set("", tasks)
-    service.check_done(service.rollout("v2"))
-
-
-@test(seconds=180, home=LONG, needs_released=True)
-def test_rollout_beside_a_released_sidecar_works_and_says_what_it_misses(scene):
-    side_by_side(scene, {"web": with_a_released_sidecar})
 
 
 def queues_in_haproxy(service):

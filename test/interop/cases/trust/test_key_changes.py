@@ -13,7 +13,6 @@ from rig.proxy.restarts import replace
 from rig.trust.cluster import (APP, NEXT_SECRET, SECRET, SHOP, Commands, TokenProxy, serving, stop_promptly, token_task,
                                two_proxies, wait_acquainted, wait_told)
 
-FIRST_WITH_TOKENS = "d92c2c1a"
 OTHER_KEY = base64.b64encode(bytes([7]) * 32).decode()
 
 
@@ -251,8 +250,8 @@ def test_a_member_without_a_token_gets_a_new_key_only_while_no_token_is_revoked(
 
 
 @test(seconds=150, home="extra", needs_released=True)
-def test_tokens_and_tasks_of_the_first_release_with_tokens_go_through_a_change_of_the_key(scene):
-    program = released.program_of(FIRST_WITH_TOKENS)
+def test_tokens_and_tasks_of_the_last_release_go_through_a_change_of_the_key(scene):
+    program = released.program_of(released.LAST)
     proxy = released.start(TokenProxy(scene, start=False), program)
     token, spare = proxy.token(f"--route {APP}"), proxy.token(f"--route {APP}")
     proxy.command("token", "revoke", spare.id)
@@ -266,7 +265,6 @@ def test_tokens_and_tasks_of_the_first_release_with_tokens_go_through_a_change_o
     serving(scene, proxy, "web-later", token, more=NO_DISK)
     wait_until(lambda: proxy.tokens()[token.id]["tasks"] == 3 and proxy.get("/v1/keys")["answered"] == 4, 60,
                "all tasks in the sessions and in the gossip of the new process")
-    install(proxy, OTHER_KEY, 0, "warning: some member runs an older shoal")
     change_key(proxy, OTHER_KEY)
     check(keys_at(proxy) == [OTHER_KEY], "the members' keys")
     load.finish()

@@ -1,4 +1,4 @@
-"""Tests moving a running cluster of a release that has no tokens to --require-token, under load."""
+"""Tests moving a running cluster of the last release, which uses no tokens, to --require-token, under load."""
 import re
 
 from rig import KEY_TEXT, check, own_run_directory, released, test, wait_until
@@ -7,19 +7,17 @@ from rig.proxy.client import RoutedLoad
 from rig.proxy.restarts import start_beside
 from rig.trust.cluster import APP, SECRET, SHOP, Commands, TokenProxy, serving, stop_promptly, token_task, wait_told
 
-RELEASE = "6494ee9"
-
 
 def released_proxy(scene, name, join=(), more=None):
     proxy = TokenProxy(scene, name, join, more=more, start=False)
     proxy.change({"trust": None})
-    return released.start(proxy, released.program_of(RELEASE))
+    return released.start(proxy, released.program_of(released.LAST))
 
 
 def replace_with(proxy, flags):
     """Replaces the proxy with the build under test, which gets these flags."""
     haproxy = proxy.haproxy_pid()
-    # The new name gives the new process its own log. The release's HAProxy overwrites what others append to its log.
+    # The new name gives the new process its own log.
     proxy.name += "+"
     start_beside(proxy, "--replace", *flags.split()).wait(20)
     proxy.log.wait_for("HAProxy connected", 30)
@@ -44,7 +42,7 @@ def move(scene, proxies, way, flags=""):
     """Moves the cluster. `way` holds the settings with which a task without a token joins."""
     def released_task(name, route):
         task = token_task(scene, name, None, {**way, "task": {"route": [route]}}, start=False)
-        return released.start(task, released.program_of(RELEASE))
+        return released.start(task, released.program_of(released.LAST))
 
     def wait_serving(*tasks):
         for proxy in proxies:
@@ -98,7 +96,6 @@ def test_two_released_proxies_with_a_gossip_key_move_to_tokens_without_a_failed_
 
 @test(seconds=150, home="extra", needs_released=True)
 def test_a_released_local_proxy_without_a_key_moves_to_tokens_without_a_failed_request(scene):
-    """The release has no --local, so its proxy is bound to loopback instead."""
     own_run_directory()
     proxy = released_proxy(scene, "proxy", more={"gossip": {"bind": "127.0.0.1:7946"}})
     move(scene, [proxy], {"gossip": {"join": ["127.0.0.1"]}}, "--local")

@@ -20,7 +20,7 @@ def check_serves_all(full):
     check(client.get(APP).headers["x-lines"] == "kept", "the user's lines are lost")
 
 
-@offer.for_releases_with_proxy
+@offer.for_each_release
 @test(seconds=120, needs_released=True)
 def test_a_running_proxy_is_upgraded_without_a_failed_request_or_a_closed_websocket(scene, commit):
     full = FullProxy(scene, program_of(commit))
@@ -45,7 +45,7 @@ def test_a_running_proxy_is_upgraded_without_a_failed_request_or_a_closed_websoc
     check(proxy.stop(40) == 0 and not accepts_tcp(f"127.0.0.1:{proxy.http_port}"), "HAProxy has outlived the proxy")
 
 
-@offer.for_releases_with_proxy
+@offer.for_each_release
 @test(seconds=120, needs_released=True)
 def test_a_released_proxy_dir_opens_whole_and_the_release_opens_it_again(scene, commit):
     full = FullProxy(scene, program_of(commit))

@@ -1,6 +1,6 @@
-"""Tests that the current build keeps the settings, commands, output fields and file formats of every release.
+"""Tests that the current build keeps the settings, commands, output fields and file formats of the last release.
 
-test/vectors/released records each release's interface. offer.py collects the same data from the current build."""
+test/vectors/released records that release's interface. offer.py collects the same data from the current build."""
 import json
 import os
 import time
@@ -9,13 +9,6 @@ import offer
 from rig import (ROOT, check, documents, offer_acme, offer_cluster, offer_options, offer_proxy, offer_shares,
                  offer_tokens, test)
 
-# The first release printed a different default for these settings, but behaved the same. It printed "30s" for
-# task.drain_timeout, but cut a drain short 2 s before task.stop_timeout. The current default states that limit
-# directly.
-SAID_OTHERWISE = {"task.drain_timeout"}
-# Maps each setting whose default has changed compatibly to {old default: new default}. For example, a worker that
-# relied on `pass` to get its listening socket from shoal also gets that socket with `auto`.
-WIDENED = {"worker.socket": {"pass": "auto"}}
 # These defaults were unsafe, and CHANGELOG.md says how to get the former behaviour.
 CLOSED = {"gossip.public_needs_key": {"false": "true"}, "task.listen": {"0.0.0.0:0": "0"},
           "gossip.allow": {"all addresses": "with a key, all addresses; without, private addresses, this host's and "
@@ -25,7 +18,7 @@ RETIRED_EVENTS = {"a route exposes the protected pages of another"}
 
 
 def default_today(key, released_default):
-    changes = {**WIDENED, **CLOSED}.get(key, {})
+    changes = CLOSED.get(key, {})
     return next((now for then, now in changes.items() if then == released_default), released_default)
 
 
@@ -54,18 +47,16 @@ def is_named_when_retired(key, setting, folder):
 @test(seconds=60)
 def test_each_released_setting_has_its_flag_its_variable_and_its_default(scene, commit):
     then, now, defaults = offer.released(commit), offer.settings(), offer.defaults()
-    reworded = SAID_OTHERWISE if commit == offer.FIRST_RELEASE else set()
     for key, setting in then["settings"].items():
         if key not in now:
             check(is_named_when_retired(key, setting, scene.dir), f"{key} is gone without a word")
             continue
-        same = ("flag", "variable") if key in reworded else ("flag", "variable", "default")
         expected = {**setting, "default": default_today(key, setting["default"])}
-        wrong = differences({name: expected[name] for name in same}, now[key])
+        wrong = differences({name: expected[name] for name in ("flag", "variable", "default")}, now[key])
         check(not wrong, f"{key}: {wrong}")
         check(now[key]["for"] in (setting["for"], "both"), f"{key} was for {setting['for']}, now {now[key]['for']}")
     for role, values in then["defaults"].items():
-        expected = {key: default_today(key, value) for key, value in values.items() if key not in reworded}
+        expected = {key: default_today(key, value) for key, value in values.items()}
         wrong = differences(expected, defaults[role])
         check(not wrong, f"a {role} without settings: {wrong}")
 
@@ -88,10 +79,6 @@ def test_each_released_command_has_its_flags_and_ends_with_its_status(scene, com
         gone = set(flags) - set(now.get(command, []))
         check(command in now and not gone, f"shoal {command} is gone, or its flags {sorted(gone)}")
     for end in then["ends"]:
-        if "--http" in end["words"]:
-            # The recorded result is obsolete, because the first release rejected --http and the current build supports
-            # it.
-            continue
         wrong = differences(end["answer"], offer.end_of(end["words"], scene.dir))
         check(not wrong, f"shoal {' '.join(end['words'])}: {wrong}")
 
@@ -131,7 +118,7 @@ def test_the_log_has_each_event_of_the_release(scene, commit):
     check(not gone, f"docs/reference/log.md of the release says that events stay, and had {gone}")
 
 
-@offer.for_later_releases
+@offer.for_each_release
 @test(seconds=150)
 def test_released_routes_metrics_etcd_values_and_stored_files_keep_their_form(scene, commit):
     then = offer.released(commit)
@@ -148,31 +135,31 @@ def test_released_routes_metrics_etcd_values_and_stored_files_keep_their_form(sc
         check(not wrong, f"{event!r} in the log: {wrong}")
 
 
-@offer.for_releases_with_shares
+@offer.for_each_release
 @test(seconds=120)
 def test_released_share_rules_keep_their_form_in_etcd_in_files_and_in_answers(scene, commit):
     check_keeps_form(commit, "shares", offer_shares.shares(scene))
 
 
-@offer.for_releases_with_proxy
+@offer.for_each_release
 @test(seconds=90)
 def test_a_proxy_keeps_the_released_form_of_its_files_and_answers(scene, commit):
     check_keeps_form(commit, "proxy", offer_proxy.FullProxy(scene).offer())
 
 
-@offer.for_releases_with_options
+@offer.for_each_release
 @test(seconds=90)
 def test_route_options_a_maintenance_and_the_local_authority_keep_their_released_form(scene, commit):
     check_keeps_form(commit, "options", offer_options.OptionsProxy(scene).offer())
 
 
-@offer.for_releases_with_options
+@offer.for_each_release
 @test(seconds=90)
 def test_trust_dir_and_the_token_commands_keep_their_released_form(scene, commit):
     check_keeps_form(commit, "tokens", offer_tokens.TokenCluster(scene).offer())
 
 
-@offer.for_releases_with_options
+@offer.for_each_release
 @test(seconds=180, home="extra")
 def test_acme_dir_and_the_certificate_commands_keep_their_released_form(scene, commit):
     check_keeps_form(commit, "acme", offer_acme.AcmeProxy(scene).offer())

@@ -84,7 +84,7 @@ def is_let_in(stage):
     return stage.secure.get(f"{WIKI}/staff", ALICE).worker == "vault"
 
 
-@offer.for_releases_with_options
+@offer.for_each_release
 @test(seconds=120, needs_released=True)
 def test_options_a_maintenance_and_the_local_root_hold_while_a_running_proxy_is_upgraded(scene, commit):
     stage = OptionsProxy(scene, program_of(commit))
@@ -98,7 +98,7 @@ def test_options_a_maintenance_and_the_local_root_hold_while_a_running_proxy_is_
     stage.secure.expect({CLOSED: "closed"})
 
 
-@offer.for_releases_with_options
+@offer.for_each_release
 @test(seconds=120, needs_released=True)
 def test_options_a_maintenance_and_the_local_root_come_from_the_released_files(scene, commit):
     stage = OptionsProxy(scene, program_of(commit))
@@ -121,12 +121,11 @@ def test_options_a_maintenance_and_the_local_root_come_from_the_released_files(s
 # --- Ordered certificates
 
 
-def check_orders_nothing_again(stage, commit):
+def check_orders_nothing_again(stage):
     """Checks that the proxy keeps its certificate, and the wait after its failed order."""
     def is_unchanged():
         orders = stage.pebble.orders()
-        # 6494ee9 does not record the settings of a failed order. They count as changed, which ends the wait.
-        may_retry = commit in offer.BEFORE_OPTIONS or time.monotonic() - stage.lost_since >= RETRY_SECONDS
+        may_retry = time.monotonic() - stage.lost_since >= RETRY_SECONDS
         return stage.secure.serial(APP) == stage.serial and (orders == 2 or may_retry)
     hold_true(is_unchanged, CERTIFICATE_CHECK_SECONDS, "the same certificate, and no new order", every=0.2)
 
@@ -138,31 +137,27 @@ def check_renews_with_the_same_account(stage):
     check(counts == (1, 2), f"Pebble's numbers of accounts and certificates are {counts}")
 
 
-@offer.for_releases_with_proxy
+@offer.for_each_release
 @test(seconds=180, needs_released=True)
 def test_acme_certificates_and_the_account_are_kept_while_a_running_proxy_is_upgraded(scene, commit):
     stage = AcmeProxy(scene, program_of(commit))
     with upgraded_under_load(stage.proxy, stage.secure, {APP: "web"}):
-        check_orders_nothing_again(stage, commit)
+        check_orders_nothing_again(stage)
     check_renews_with_the_same_account(stage)
 
 
-@offer.for_releases_with_proxy
+@offer.for_each_release
 @test(seconds=180, needs_released=True)
 def test_acme_certificates_and_the_account_come_from_the_released_files(scene, commit):
     stage = AcmeProxy(scene, program_of(commit))
     restart_as(SHOAL, stage.proxy)
     stage.secure.expect({APP: "web"})
     stage.proxy.client.expect({LOST: 308})
-    check_orders_nothing_again(stage, commit)
+    check_orders_nothing_again(stage)
     check_renews_with_the_same_account(stage)
 
 
 # --- Tokens
-
-
-def listed_tokens(proxy):
-    return {key: {**row, "tasks": None} for key, row in proxy.tokens().items()}
 
 
 def check_operator(program, token, line, refusal=""):
@@ -186,7 +181,7 @@ def check_obeys_tokens(cluster, program):
     stop_promptly(old)
 
 
-@offer.for_releases_with_options
+@offer.for_each_release
 @test(seconds=150, needs_released=True)
 def test_tokens_work_in_both_programs_before_and_after_a_running_proxy_is_upgraded(scene, commit):
     own_run_directory()
@@ -196,15 +191,3 @@ def test_tokens_work_in_both_programs_before_and_after_a_running_proxy_is_upgrad
     with upgraded_under_load(proxy, proxy.client, {APP: "web", SHOP: "404"}):
         wait_until(lambda: proxy.tokens().get(cluster.tokens["task"].id, {}).get("tasks"), 30, "the task's return", 0.1)
         check_obeys_tokens(cluster, program_of(commit))
-
-
-@offer.for_releases_with_options
-@test(seconds=150, needs_released=True)
-def test_tokens_and_revocations_come_from_the_released_trust_dir(scene, commit):
-    own_run_directory()
-    cluster = TokenCluster(scene, program_of(commit))
-    proxy, before = cluster.proxy, listed_tokens(cluster.proxy)
-    restart_as(SHOAL, proxy)
-    proxy.wait_serving(cluster.web)
-    check_obeys_tokens(cluster, SHOAL)
-    check(listed_tokens(proxy) == before, f"the list was {before}, and is {listed_tokens(proxy)}")

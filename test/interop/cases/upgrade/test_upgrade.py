@@ -1,4 +1,4 @@
-"""Tests rolling upgrades from each earlier release to the current build while HAProxy keeps serving.
+"""Tests rolling upgrades from the last release to the current build while HAProxy keeps serving.
 
 SHOAL_TEST_RELEASED must name a directory with a binary COMMIT/shoal for each test/vectors/released/COMMIT.json. The
 script test/released builds these binaries from the git history. If the variable is unset, the tests are skipped."""
@@ -100,29 +100,6 @@ def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_it
 
 
 @offer.for_each_release
-@test(seconds=180)
-def test_no_request_fails_while_each_task_is_replaced_by_one_of_today_and_then_the_sidecar_upgraded(scene, commit):
-    released = program_of(commit)
-    # With `bare`, HAProxy neither retries on another server nor makes requests wait for one, so a worker that stops too
-    # early fails requests. HAProxy gets one thread because the first release's drain overlooks requests on other
-    # threads.
-    haproxy = HAProxy(scene, bare=True).add_global("nbthread 1").start()
-    sidecar = released_sidecar(scene, commit, haproxy)
-    tasks = [task_of(scene, sidecar, f"t{i}", released) for i in range(TASKS)]
-    wait_for_pool(haproxy, tasks)
-    load = Load(haproxy.http_port, seconds=170)
-    for number in range(TASKS):  # Like an orchestrator, start each new task before stopping an old task.
-        tasks.append(task_of(scene, sidecar, f"t{TASKS + number}", SHOAL))
-        wait_for_pool(haproxy, tasks)
-        oldest = tasks.pop(0)
-        check(oldest.stop() == 0, f"{oldest.name} did not stop with 0")
-        check(oldest.worker.first("end")["after_term"] == 0, f"{oldest.name}'s worker got requests after its SIGTERM")
-        wait_for_pool(haproxy, tasks)
-    upgrade_sidecar(scene, haproxy, sidecar, tasks)
-    check_load(scene, load, tasks)
-
-
-@offer.for_each_release
 @test(seconds=90)
 def test_a_sidecar_of_today_serves_from_the_released_ones_last_pool_and_finds_its_cluster_by_its_snapshot(
         scene, commit):
@@ -188,7 +165,7 @@ def test_a_task_with_several_backends_beside_released_sidecars_and_tasks(scene, 
     pools = (POOL, "api")
     haproxies = {name: HAProxy(scene, name, pools=pools).start() for name in ("old", "new")}
     old = start(scene.sidecar(haproxies["old"], "old-sidecar", start=False), released)
-    new = scene.sidecar(haproxies["new"], "new-sidecar", more={"gossip": {"join": [old.gossip]}})
+    scene.sidecar(haproxies["new"], "new-sidecar", more={"gossip": {"join": [old.gossip]}})
     start(scene.task(old, "plain", start=False), released)
     task = scene.task(old, "several", worker=["--further", 1], more={"task": {
         "backend": None, "listen": None, "drain_timeout": "4s",
@@ -197,24 +174,11 @@ def test_a_task_with_several_backends_beside_released_sidecars_and_tasks(scene, 
         haproxy.wait_in_rotation("plain", "several")
     haproxies["new"].wait_in_rotation("several", pool="api")
     hold_true(lambda: haproxies["old"].in_rotation("several"), 2, "the released sidecar serves the first backend")
-    if commit != offer.FIRST_RELEASE:
-        haproxies["old"].wait_in_rotation("several", pool="api")
-        check(task.stop() == 0, "not 0")
-        return
-    check(haproxies["old"].server_of("several", "api") is None, "a released sidecar was told of a further backend")
-    wait_until(lambda: is_green(task, "--ready"), 5, "ready, since some HAProxy has each backend")
-    new.signal(signal.SIGQUIT)  # SIGQUIT stops the sidecar at once, even though its HAProxy is still running.
-    check(new.wait(10) == 0, "not 0")
-    wait_until(lambda: task.status_of("new-sidecar") in ("leaving", "left", "failed"), 30, "the task to miss it", 0.1)
-    try:
-        task.command("health", "--ready")
-        raise Failure("ready although nobody serves one of its backends")
-    except Failure as red:
-        check("update the sidecars" in str(red), f"not the reason: {red}")
+    haproxies["old"].wait_in_rotation("several", pool="api")
     check(task.stop() == 0, "not 0")
 
 
-@offer.for_later_releases
+@offer.for_each_release
 @test(seconds=150)
 def test_the_written_haproxy_file_and_the_keyring_survive_an_upgrade_and_the_way_back(scene, commit):
     released = program_of(commit)
@@ -241,7 +205,7 @@ def test_the_written_haproxy_file_and_the_keyring_survive_an_upgrade_and_the_way
     cluster.written.check_valid()
 
 
-@offer.for_later_releases
+@offer.for_each_release
 @test(seconds=120)
 def test_during_an_upgrade_both_programs_serve_the_etcd_keys_of_both(scene, commit):
     programs = {"then": program_of(commit), "now": SHOAL}
@@ -260,7 +224,7 @@ def test_during_an_upgrade_both_programs_serve_the_etcd_keys_of_both(scene, comm
     check(then == now, f"the same keys give other servers: {then}, now {now}")
 
 
-@offer.for_later_releases
+@offer.for_each_release
 @test()
 def test_doctor_checks_haproxys_configuration_for_a_released_sidecar(scene, commit):
     haproxy = Setup(scene).run()
@@ -269,14 +233,14 @@ def test_doctor_checks_haproxys_configuration_for_a_released_sidecar(scene, comm
     check(len(found) == 1 and found[0]["about"].endswith(haproxy.fault_at), f"the errors are {found}")
 
 
-@offer.for_releases_with_shares
+@offer.for_each_release
 @test(seconds=90)
 def test_a_released_sidecar_answers_the_etcd_lease_flags_of_a_task_of_today(scene, commit):
     flags = offer_shares.lease_flags(scene, sidecar_program=program_of(commit))
     check(flags == offer.released(commit)["lease flags"], f"the flags are {flags}")
 
 
-@offer.for_releases_with_shares
+@offer.for_each_release
 @test(seconds=90)
 def test_a_sidecar_of_today_answers_the_etcd_lease_flags_of_a_released_task(scene, commit):
     flags = offer_shares.lease_flags(scene, task_program=program_of(commit))

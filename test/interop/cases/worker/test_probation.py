@@ -5,7 +5,7 @@ import pathlib
 import signal
 import time
 
-from rig import GRACE_SECONDS, POOL, check, children_of, free_port, hold_true, released, test, wait_until
+from rig import GRACE_SECONDS, POOL, check, children_of, free_port, hold_true, test, wait_until
 from rig.cli.commands import begin, end, run
 from rig.probation import SHORT, Site, await_probation, reload
 from rig.proxy.application import ON_PORT, Application
@@ -171,16 +171,6 @@ def test_a_worker_that_is_renewed_stop_first_is_watched_for_its_probation(scene)
         site.install("v3", status=500)
         run(site.proxy, "renew b c", 1, ["b: ", "fails most of its requests", "NOT serving", "not renewed: b, c"])
     check("c v1" in site.serving(), "c was renewed")
-
-
-@test(seconds=90, home="extra", needs_released=True)
-def test_the_command_waits_out_the_probation_of_an_older_task(scene):
-    site = Site(scene, "b")
-    site.proxy.wait_serving(released.start(site.task("a"), released.program_of("d92c2c1a")))
-    site.install("v2", crash_after=7)
-    run(site.proxy, f"renew --backend {POOL}", 1,
-        ["a: after its renewal, it has", "renewed, and failed afterwards: a\n", "not renewed: b"])
-    site.expect("b v1")
 
 
 @test(seconds=120)

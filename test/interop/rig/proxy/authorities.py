@@ -69,12 +69,12 @@ class Pebble:
             env={"PATH": "/usr/bin", "PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"})
         ports = (self._port, self._management, self._dns_management)
         wait_until(lambda: all(accepts_tcp(f"127.0.0.1:{port}") for port in ports), 60, "Pebble")
-        pathlib.Path(self.ca_file).write_bytes(self._manage("roots/0"))
+        pathlib.Path(self.ca_file).write_bytes(self.manage("roots/0"))
 
     def stop(self):
         self.program.kill()
 
-    def _manage(self, path, fields=None):
+    def manage(self, path, fields=None):
         context = ssl.create_default_context(cafile=self.own_ca_file)
         body = fields and json.dumps(fields).encode()
         with urllib.request.urlopen(f"https://127.0.0.1:{self._management}/{path}", body, 20, context=context) as f:
@@ -85,13 +85,13 @@ class Pebble:
         window = {key: time.strftime("%FT%TZ", time.gmtime(at)) for key, at in (("start", start), ("end", end))}
         chain = pathlib.Path(certificate_file).read_text(encoding="ascii")
         leaf = "".join(chain.partition("-----END CERTIFICATE-----\n")[:2])
-        self._manage("set-renewal-info/", {"Certificate": leaf, "ARIResponse": json.dumps({"suggestedWindow": window})})
+        self.manage("set-renewal-info/", {"Certificate": leaf, "ARIResponse": json.dumps({"suggestedWindow": window})})
 
     def issue_unrecorded(self, host):
         """Returns (chain, private key) of a certificate that has Pebble's signature, but is not in its records."""
         issuer = Certificate.existing(self._scene.path(f"{self._name}-intermediate.crt"))
-        pathlib.Path(issuer.file).write_bytes(self._manage("intermediates/0"))
-        pathlib.Path(issuer.key).write_bytes(self._manage("intermediate-keys/0"))
+        pathlib.Path(issuer.file).write_bytes(self.manage("intermediates/0"))
+        pathlib.Path(issuer.key).write_bytes(self.manage("intermediate-keys/0"))
         made = issuer.issue("unrecorded", f"subjectAltName=DNS:{host}")
         return made.text() + issuer.text(), pathlib.Path(made.key).read_text(encoding="ascii")
 

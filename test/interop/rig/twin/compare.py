@@ -10,7 +10,7 @@ identifies a client, and is the input for hash-based balancing."""
 import collections
 import contextlib
 
-from rig import SHOAL, check
+from rig import check
 from rig.twin import observations as observe
 from rig.twin.advice import Advice, names
 from rig.twin.events import FIRST_TASKS, Events
@@ -232,8 +232,7 @@ class Twin:
         events.settle(pair.shoal) if verdict == SAME else eventually(pair.has_answered_tasks, events.patience)
         self.faults += self.advice.check_findings(verdict)
         yield "findings"
-        if pair.sidecar.binary == SHOAL:  # The binaries of earlier releases cannot write a patch.
-            self.faults += self.advice.patch_running(verdict, lambda: events.settle(pair.shoal))
+        self.faults += self.advice.patch_running(verdict, lambda: events.settle(pair.shoal))
         if self.example.is_by_hand(pair.way) and not pair.shoal.servers():
             self.note(NO_TASKS)
             return

@@ -12,7 +12,7 @@ import ssl
 import threading
 import time
 
-from rig import POOL, TimedOut, check, wait_until
+from rig import POOL, SHOAL, TimedOut, check, wait_until
 from rig.twin.advice import Advice
 from rig.twin.files import SECOND_TASK
 from rig.twin.observations import Client, described, new_key
@@ -64,14 +64,17 @@ class Visitor(Client):
 class Trial:
     """Runs ordeals against both HAProxies. Each ordeal must leave the tasks a, b and c serving when it ends."""
 
-    def __init__(self, scene, traits, binary, keeps_lines=False):
+    def __init__(self, scene, traits, keeps_lines=False, spoil=None):
         """Starts both sides. With `keeps_lines`, or if doctor says so, shoal's side keeps its `server` lines and no
-        task is started."""
+        task is started. `spoil` plants a fault in the text of the patched file."""
         self.file = WholeFile(traits)
-        self.pair = pair = Pair(scene, EXAMPLES["shipped"], PLAIN, binary, self.file)
+        self.pair = pair = Pair(scene, EXAMPLES["shipped"], PLAIN, SHOAL, self.file)
         self.farm = pair.farm
         self.advice = Advice(pair, 30)
         self.faults = self.advice.patch_plain_file(keeps_lines) + self.advice.check_lasting_reasons()
+        if spoil:
+            config = pathlib.Path(pair.shoal.config)
+            config.write_text(spoil(config.read_text("utf-8")), "utf-8")
         for side in pair.sides:
             side.start()
         pair.sidecar.start().log.wait_for('"event":"HAProxy connected"', 20)
