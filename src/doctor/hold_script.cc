@@ -7,11 +7,8 @@ namespace {
 
 bool script_has(std::string_view script, std::string_view word) { return script.find(word) != std::string_view::npos; }
 
-/// Earlier forms of the action `shoal_last_try` lack this variable, and wait for ever after a malformed response.
-bool has_last_try(std::string_view script) { return script_has(script, "txn.shoal_yielded_at"); }
-
 bool is_current_script(std::string_view script) {
-  return has_last_try(script) && script_has(script, "proc.shoal_maxconn");
+  return script_has(script, "txn.shoal_yielded_at") && script_has(script, "proc.shoal_maxconn");
 }
 
 }  // namespace
@@ -22,14 +19,12 @@ HoldScript HoldScript::find(const ScriptFiles& files, const haproxy::Configurati
     const std::string loaded(line->word(1));
     const std::string script = files.read(loaded);
     if (is_current_script(script) || !script_has(script, "shoal_hold")) return {loaded, true};
-    if (!script_has(script, "proc.shoal_hold_until")) out.outdated = loaded;
-    out.lacks_last_try = !has_last_try(script);
-    out.ignores_maxconn = !script_has(script, "proc.shoal_maxconn");
+    out.is_outdated = true;
   }
   const std::string directory = files.config_directory();
   // We never overwrite a script from an earlier release, because a running HAProxy's configuration may still load it.
   // So we look for a name that either has the current script or is unused.
-  for (const char* name : {"hold.lua", "shoal-hold.lua", "shoal-2-hold.lua", "shoal-3-hold.lua", "shoal-4-hold.lua"}) {
+  for (const char* name : {"hold.lua", "shoal-hold.lua"}) {
     out.exists = is_current_script(files.read(directory + name));
     const bool is_free = !files.exists(directory + name);
     if (out.exists || (is_free && out.path.empty())) out.path = directory + name;

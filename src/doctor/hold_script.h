@@ -29,21 +29,12 @@ struct HoldScript {
   void tell(haproxy::SidecarUse& use) const {
     use.hold_script = path;
     use.has_hold_script = exists;
-    use.old_hold_script = outdated;
-    use.lacks_last_try = lacks_last_try;
-    use.hold_ignores_maxconn = ignores_maxconn;
+    use.is_hold_script_outdated = is_outdated;
   }
 
   std::string path;  // This is the script's path as HAProxy sees it.
   bool exists = false;
-  // This is the path of the loaded script if it is an old version that releases waiting requests before the sidecar has
-  // added all servers back after a HAProxy reload. Otherwise it is empty.
-  std::string outdated{};
-  // This is true if the loaded script is too old to have the current action `shoal_last_try`, which stops HAProxy from
-  // resending a request that may have crashed a worker.
-  bool lacks_last_try = false;
-  // This is true if the loaded script makes requests wait even when HAProxy is close to its `maxconn`.
-  bool ignores_maxconn = false;
+  bool is_outdated = false;  // This is true if the configuration loads a script from a release before 1.0.0.
 };
 
 }  // namespace shoal::doctor

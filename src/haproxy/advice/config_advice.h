@@ -76,12 +76,7 @@ struct SidecarUse {
   // This is the path where the hold script is installed, or where a fix will create it.
   std::string hold_script = "/usr/share/shoal/hold.lua";
   bool has_hold_script = true;
-  /// True if the loaded hold.lua is an old version that keeps requests waiting even when HAProxy is near `maxconn`.
-  bool hold_ignores_maxconn = false;
-  std::string old_hold_script;  // This is the path of a hold script from an earlier shoal release, if any.
-  // True if the loaded hold script lacks the current action `shoal_last_try`, which stops HAProxy from resending a
-  // request that has already reached two servers and may have crashed them.
-  bool lacks_last_try = false;
+  bool is_hold_script_outdated = false;  // True if the loaded hold.lua is from an earlier release.
   // This is the runtime API socket (haproxy.socket), or empty to skip the check that haproxy.cfg declares that socket.
   std::string socket;
   bool is_socket_given = false;  // True if haproxy.socket is not the default.

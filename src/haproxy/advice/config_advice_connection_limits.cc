@@ -12,12 +12,9 @@ namespace shoal::haproxy {
 namespace {
 
 constexpr std::string_view kLimitVariable = "set-var proc.shoal_maxconn";
-constexpr const char* kStarvesOthers =
-    "while one backend is empty, its waiting requests can take all connections, and delay those for other backends";
-constexpr AdviceText kHoldMissesLimit = {Severity::kWarning, "the hold does not know that %0 has `maxconn %1`",
-                                         kStarvesOthers};
-constexpr AdviceText kScriptMissesLimit = {
-    Severity::kWarning, "%1 is from an earlier release, and holds requests beyond `maxconn %2`", kStarvesOthers};
+constexpr AdviceText kHoldMissesLimit = {
+    Severity::kWarning, "the hold does not know that %0 has `maxconn %1`",
+    "while one backend is empty, its waiting requests can take all connections, and delay those for other backends"};
 
 struct ConnectionLimit {
   std::uint32_t count = 0;  // 0 means that there is no limit.
@@ -60,15 +57,9 @@ void review_connection_limits(ConfigReview& review) {
   if (is_frontend_lower) lowest = frontend;
   if (lowest.count == 0 || crowded_at(lowest.count) >= most_held) return;
   review.low_maxconn = lowest.count;
-  if (!review.calls_hold) return;
+  if (!review.calls_hold || !is_frontend_lower) return;
 
   const std::string count = std::to_string(lowest.count);
-  const ConfigLine* const script = hold_script_line(review.config);
-  if (script != nullptr && review.sidecar.hold_ignores_maxconn && script->word(1) != review.sidecar.hold_script) {
-    Fix fix = review.report(kScriptMissesLimit, *review.config.globals().front(), *script, {script->word(1), count});
-    replace_hold_script(review, fix, *script);
-  }
-  if (!is_frontend_lower) return;
   const ConfigLine* const told = review.config.find_global(kLimitVariable);
   const std::string_view told_value = told == nullptr ? "" : told->word(2);
   const std::uint32_t told_count = leading_number(told_value.substr(told_value.find('(') + 1));

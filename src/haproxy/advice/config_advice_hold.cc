@@ -27,8 +27,8 @@ constexpr AdviceText kNoHoldUntilWritten = {
 constexpr AdviceText kHoldEndsEarly = {
     Severity::kWarning, "the backend %0 has persistence by `%1`, and its hold ends at the first restored server",
     kClientsStray};
-constexpr AdviceText kOldHoldScript = {
-    Severity::kWarning, "%1 is from an earlier release, and ends the hold at the first server", kClientsStray};
+constexpr AdviceText kOldHoldScript = {Severity::kWarning, "%1 is from an earlier release",
+                                       "requests can hang, reach the wrong server, or take all connections"};
 constexpr AdviceText kNoInspectDelay = {
     Severity::kError, "the hold in %0 cannot wait without `tcp-request inspect-delay`", kEmptyAfterReload};
 constexpr AdviceText kBackupAnswers = {
@@ -355,6 +355,18 @@ void review_backend_hold(ConfigReview& review, const ReviewedBackend& backend, c
   complete_hold(review, fix, backend, holds);
 }
 
+void review_hold_script(ConfigReview& review) {
+  const ConfigLine* const script = hold_script_line(review.config);
+  if (script == nullptr || !review.sidecar.is_hold_script_outdated) return;
+  Fix fix = review.report(kOldHoldScript, *review.config.globals().front(), *script, {script->word(1)});
+  if (script->word(1) == review.sidecar.hold_script) {
+    fix.note("replace it with this release's hold.lua");
+    return;
+  }
+  fix.replace_word(*script, 1, config_word(review.sidecar.hold_script));
+  if (!review.sidecar.has_hold_script) fix.create_hold_script(review.sidecar.hold_script);
+}
+
 }  // namespace
 
 bool sticks_across_reloads(const Configuration& config, const ConfigSection& section) {
@@ -363,14 +375,13 @@ bool sticks_across_reloads(const Configuration& config, const ConfigSection& sec
 }
 
 void review_hold(ConfigReview& review) {
+  review_hold_script(review);
   find_idle_clients(review);
   const ReviewedBackend* first_empty = nullptr;
-  bool needs_all_servers = false;
   for (const ReviewedBackend& backend : review.backends) {
     if (backend.use == nullptr) continue;
     if (first_empty == nullptr && backend.is_empty_at_start) first_empty = &backend;
     review.must_start_held |= find_stand_in(review, backend) != nullptr;
-    needs_all_servers |= review.must_start_held || !persistence_of(review, backend).empty();
   }
   std::vector<Holds> holds;
   for (const ConfigSection& section : review.config.sections()) {
@@ -380,11 +391,6 @@ void review_hold(ConfigReview& review) {
   if (review.sidecar.reloads_for_changes) return;
   for (const ReviewedBackend& backend : review.backends) {
     if (backend.use != nullptr) review_backend_hold(review, backend, holds_for(review, backend, holds));
-  }
-  const ConfigLine* const script = hold_script_line(review.config);
-  if (script != nullptr && needs_all_servers && script->word(1) == review.sidecar.old_hold_script) {
-    Fix fix = review.report(kOldHoldScript, *review.config.globals().front(), *script, {script->word(1)});
-    replace_hold_script(review, fix, *script);
   }
 }
 

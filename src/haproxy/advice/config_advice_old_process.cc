@@ -199,8 +199,8 @@ class OldProcessReview {
     }
     if (!rule.mentions("be_conn_free") || rule.mentions("||")) return check_existing(backend, rule);
     Fix fix = report(kHandsOverLate, rule);
-    // A hand-over without txn.shoal_next has an older form, which runs the backend's rules in both processes. Remove
-    // it, so that the next pass over the file finds the hand-over missing and writes the current form.
+    // A hand-over without txn.shoal_next runs the backend's rules in both processes. Remove it, so that the next pass
+    // over the file finds the hand-over missing and writes a whole one.
     if (decision == nullptr) return remove_hand_over(fix, *server);
     fix.append(rule, concat({"|| ", kIsStale.substr(0, kIsStale.find(" ||"))}));
     if (backend.hand_over_frontend == shared_) write_http_rules(fix, backend);
@@ -243,10 +243,12 @@ class OldProcessReview {
     const ConfigSection& section = *backend.section;
     if (shared_ == nullptr || backend.hand_over_frontend != shared_) return;
     check_stick_table(section, decision);
-    if (const auto exits = exits_without_cookies(review_, section); !exits.empty()) {
+    const auto exits = exits_without_cookies(review_, section);
+    if (!exits.empty() && !passes_cookies()) {
+      review_.report(kOutdatedRules, section, decision);
+    } else if (!exits.empty()) {
       Fix fix = review_.report(kLosesCookie, section, exits.front() != nullptr ? *exits.front() : section.header);
       copy_cookies(fix, backend);
-      if (!passes_cookies() && !std::exchange(has_advised_cookies_, true)) pass_cookies(fix);
     }
     Fix once = review_.report(kRulesRunTwice, section, section.header);
     skip_http_rules(once, section);
@@ -255,17 +257,6 @@ class OldProcessReview {
     const ConfigLine* const own = review_.config.find(*shared_, "option forwardfor");
     if (adds == nullptr || adds->mentions("if-none") || (own != nullptr && shared_->has(*own))) return;
     review_.report(kRepeatsAddress, section, *adds).write(*shared_, needs_.forwardfor());
-  }
-
-  /// Upgrades a hand-over frontend from an earlier shoal release to restore cookies from Shoal-Cookie. Because the
-  /// frontend then trusts that header, every backend must delete any Shoal-Cookie that a client sent.
-  void pass_cookies(Fix& fix) const {
-    fix.write(*shared_, kRestoresCookies);
-    for (const ConfigSection& section : review_.config.sections()) {
-      const ConfigLine* const line = review_.config.find(section, "http-request set-header Shoal-Backend");
-      if (line != nullptr && section.has(*line))
-        fix.write_above(section, *line, concat({"http-request del-header Shoal-Cookie if ", kGoesToNext}));
-    }
   }
 
   /// Advises handing over all requests of a backend with a stick table. The old process empties its table once the new
@@ -519,7 +510,6 @@ class OldProcessReview {
   ConfigReview& review_;
   const ClientNeeds client_needs_;
   HandOverNeeds needs_;
-  bool has_advised_cookies_ = false;
   // This is the first `defaults`, `frontend`, `backend` or `listen` section.
   const ConfigSection* first_proxy_ = nullptr;
   const ConfigSection* shared_ = nullptr;         // This frontend receives the hand-over of all HTTP backends.

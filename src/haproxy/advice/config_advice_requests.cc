@@ -21,9 +21,6 @@ constexpr AdviceText kRepeatsDeadlyRequests = {
 constexpr AdviceText kLastTryLeaks = {
     Severity::kWarning, "the backend %0 has `lua.shoal_last_try` beside a filter (`%1`)",
     "HAProxy never ends a request that this rule answers with 502, so each keeps a connection and delays drains"};
-constexpr AdviceText kLastTryHangs = {Severity::kWarning,
-                                      "the backend %0 has `lua.shoal_last_try` from an earlier release",
-                                      "if a worker's response is malformed, a POST hangs instead of getting 502"};
 constexpr AdviceText kMixesUploads = {
     Severity::kWarning, "the backend %0 reuses a connection after an upload over HTTP/2",
     "if a worker refuses an upload unread, it can get the next client's request as the rest of that upload"};
@@ -53,34 +50,6 @@ void review_slow_requests(ConfigReview& review, const ConfigSection& section, co
       .note("a request for a worker that hangs now gets 504, and does not go to another");
 }
 
-/// Makes the file load a hold.lua that has the current `shoal_last_try`.
-void load_last_try(const ConfigReview& review, Fix& fix) {
-  const ConfigLine* const script = hold_script_line(review.config);
-  if (script == nullptr) return load_hold_script(review, fix);
-  if (!review.sidecar.lacks_last_try || script->word(1) == review.sidecar.hold_script) return;
-  replace_hold_script(review, fix, *script);
-}
-
-/// Reports a last try that waits in Lua, because either `rule` or hold.lua is from an earlier release. The current
-/// rules also work with an earlier script, so the fix is safe even if we cannot read the script.
-void review_malformed_responses(ConfigReview& review, const ReviewedBackend& backend, const ConfigLine& rule,
-                                const LastTry& last_try) {
-  // From HAProxy 3.2 on, a malformed response also ends a wait in Lua.
-  if (review.is_at_least({3, 2}) || !last_try.obstacle_in(backend).empty()) return;
-  const ConfigSection& section = *backend.section;
-  const bool has_old_rule = rule.word(3) == "unless" && rule.text().ends_with(kIsFirstTry);
-  const bool has_old_script = review.sidecar.lacks_last_try && rule.text() == kLastTryRule;
-  if (!has_old_rule && !has_old_script) return;
-  Fix fix = review.report(kLastTryHangs, section, rule);
-  if (has_old_rule) {
-    // The operator may have changed the list of methods, so the new rule takes its condition from the old rule.
-    fix.write_above(section, rule, concat({"tcp-response content accept if ", rule.text(4), "\n", kLastTryWait}))
-        .write_instead(section, &rule, kLastTryRule);
-  }
-  load_last_try(review, fix);
-  fix.note("the rules need this release's hold.lua to end the wait");
-}
-
 void review_deadly_requests(ConfigReview& review, const ReviewedBackend& backend, const ConfigLine& retry_on,
                             const LastTry& last_try) {
   constexpr const char* kOneRetryFails = "a request then also fails if it cannot connect to two servers in a row";
@@ -96,7 +65,11 @@ void review_deadly_requests(ConfigReview& review, const ReviewedBackend& backend
     fix.write_instead(section, review.config.find(section, "retries"), "retries 1").note(kOneRetryFails);
     return;
   }
-  if (has_last_try) return review_malformed_responses(review, backend, *limit, last_try);
+  if (has_last_try) {
+    // A rule with a condition waits in Lua, where a malformed response ends the wait only from HAProxy 3.2 on.
+    if (limit->word(3) == "unless" && !review.is_at_least({3, 2})) review.report(kOutdatedRules, section, *limit);
+    return;
+  }
   if (review.value(section, "retries") == "1") return;
   Fix fix = review.report(kRepeatsDeadlyRequests, section, retry_on);
   if (!last_try.obstacle_in(backend).empty()) {
@@ -105,7 +78,7 @@ void review_deadly_requests(ConfigReview& review, const ReviewedBackend& backend
   }
   if (review.config.find(section, kLastTryDelay) == nullptr) fix.write(section, kLastTryDelay);
   fix.write(section, concat({kLastTryException, "\n", kLastTryWait, "\n", kLastTryRule}));
-  load_last_try(review, fix);
+  load_hold_script(review, fix);
 }
 
 bool pools_connections(const ConfigReview& review, const ConfigSection& section) {

@@ -31,6 +31,12 @@ struct AdviceText {
   bool can_crash_haproxy = false;
 };
 
+/// This finding is about rules that only releases before 1.0.0 have shipped. No patch repairs them.
+inline constexpr AdviceText kOutdatedRules = {
+    Severity::kWarning, "the backend %0 has shoal's rules in the form of a release before 1.0.0",
+    "requests can hang or reach the wrong server, and a client may get past your own rules",
+    "apply `shoal doctor --diff` of shoal 1.0.0, or copy the rules from the shipped haproxy.cfg"};
+
 /// ServerLine describes a `server` or `server-template` line.
 struct ServerLine {
   enum class Kind : std::uint8_t {

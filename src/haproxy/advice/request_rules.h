@@ -32,9 +32,6 @@ inline constexpr std::string_view kUpgradeGuard =
 /// only if no response has come, and answers 502 if the worker has closed the connection (see packaging/hold.lua).
 inline constexpr std::string_view kLastTryDelay = "tcp-response inspect-delay 24d";
 inline constexpr std::string_view kLastTryRule = "tcp-response content lua.shoal_last_try";
-/// Matches the first delivery of a request, and counts each delivery.
-inline constexpr std::string_view kIsFirstTry =
-    "{ var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }";
 /// The first rule excepts the first delivery of an idempotent request, and kLastTryWait has the rules that follow it.
 inline constexpr std::string_view kLastTryException =
     "tcp-response content accept if { method GET HEAD OPTIONS TRACE PUT DELETE } "

@@ -50,11 +50,6 @@ void load_hold_script(const ConfigReview& review, Fix& fix) {
   if (!review.sidecar.has_hold_script) fix.create_hold_script(review.sidecar.hold_script);
 }
 
-void replace_hold_script(const ConfigReview& review, Fix& fix, const ConfigLine& script) {
-  fix.replace_word(script, 1, config_word(review.sidecar.hold_script));
-  if (!review.sidecar.has_hold_script) fix.create_hold_script(review.sidecar.hold_script);
-}
-
 bool starts_held(const ConfigReview& review) {
   const ConfigLine* const line = review.config.find_global(kSteeringLine);
   return line != nullptr && line->word(2).starts_with("date(");

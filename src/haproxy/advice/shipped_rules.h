@@ -49,8 +49,6 @@ inline constexpr std::string_view kHandOverId = "id 1048576";
 [[nodiscard]] bool starts_held(const ConfigReview& review);
 /// Writes the lines that load hold.lua, unless the configuration loads it already.
 void load_hold_script(const ConfigReview& review, Fix& fix);
-/// Points `script`, a `lua-load` line, at this release's hold.lua, and creates that file if it is missing.
-void replace_hold_script(const ConfigReview& review, Fix& fix, const ConfigLine& script);
 /// Adds kSteeringLine to `global` if it is missing, or corrects its initial value if necessary.
 void write_steering_variable(const ConfigReview& review, Fix& fix);
 

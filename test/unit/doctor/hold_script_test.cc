@@ -28,8 +28,8 @@ TEST_CASE_FIXTURE(Disk, "a script beside the configuration is preferred to the i
   CHECK_FALSE(script_for("").exists);
   files["/usr/share/shoal/hold.lua"] = kCurrent;
   CHECK(script_for("").path == "/usr/share/shoal/hold.lua");
-  files["/etc/shoal-2-hold.lua"] = kCurrent;
-  CHECK(script_for("").path == "/etc/shoal-2-hold.lua");
+  files["/etc/shoal-hold.lua"] = kCurrent;
+  CHECK(script_for("").path == "/etc/shoal-hold.lua");
   CHECK(script_for("").exists);
 }
 
@@ -43,9 +43,7 @@ TEST_CASE_FIXTURE(Disk, "an earlier release's script is reported and keeps its n
   files["/etc/hold.lua"] = "shoal_hold";
   const HoldScript script = script_for("lua-load /etc/hold.lua");
   CHECK(script.path == "/etc/shoal-hold.lua");
-  CHECK(script.outdated == "/etc/hold.lua");
-  CHECK(script.lacks_last_try);
-  CHECK(script.ignores_maxconn);
+  CHECK(script.is_outdated);
 }
 
 }  // namespace

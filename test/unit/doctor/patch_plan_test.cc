@@ -243,15 +243,6 @@ TEST_CASE("a patch does not write the pool-purge-delay that its hint advises aga
   expect(plain + "  server a a:1 pool-purge-delay 1m\n", {"server_options", "pool-purge-delay 1m"});
 }
 
-TEST_CASE("a patch gives an earlier last try the rules that notice a malformed response") {
-  const std::string condition = "{ method GET } { var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }";
-  const std::string old =
-      "  tcp-response inspect-delay 24d\n  tcp-response content lua.shoal_last_try unless " + condition;
-  expect(inputs_for(plain + old + "\n", "", "2.6.20"),
-         {"accept if " + condition, "{ http_first_req }", "{ status -m found }\n",
-          "  tcp-response content lua.shoal_last_try\n", "~last_try unless", "~left:"});
-}
-
 TEST_CASE("a patch takes no retries away, and shortens no queue") {
   expect(plain + "  compression algo gzip\n", {"~retries", "~retry-on", "~left:"});
   expect(plain + "  compression algo gzip\n  retries 1\n", {"retry-on conn-failure", "~last_try", "~left:"});
@@ -523,13 +514,18 @@ TEST_CASE("the hold for `monitor fail` is for its URL alone, and stands in for n
 }
 
 TEST_CASE("a hand-over is completed for lines that came after it") {
+  expect(patched(inputs_for(plain)) +
+             "  cookie S insert\n  http-response add-header A b\n  redirect scheme https if !{ ssl_fc }\n",
+         {"http-response allow", "backend web from", "set-header Shoal-Cookie", "add-header A b",
+          "!{ ssl_fc } !{ var(txn.shoal_backend)", "~left:"});
+}
+
+TEST_CASE("a hand-over from before 1.0.0 is reported, and gets no copy of the cookies that nothing would restore") {
   std::string earlier;
   for (const std::string& line : haproxy::split_list(patched(inputs_for(plain)), '\n')) {
     if (line.find("Shoal-Cookie") == std::string::npos) earlier.append(line) += '\n';
   }
-  expect(earlier + "  cookie S insert\n  http-response add-header A b\n  redirect scheme https if !{ ssl_fc }\n",
-         {"set-header Cookie %[", "del-header Shoal-Cookie if", "http-response allow", "backend web from",
-          "set-header Shoal-Cookie", "add-header A b", "!{ ssl_fc } !{ var(txn.shoal_backend)", "~left:"});
+  expect(earlier + "  cookie S insert\n", {"left:", "a release before 1.0.0", "~set-header Shoal-Cookie"});
 }
 
 TEST_CASE("rules that a backend inherits run only in the process that hands a request over") {

@@ -180,9 +180,7 @@ TEST_CASE("a backend that repeats slow requests is reported") {
 TEST_CASE("a backend that sends a request to more than two workers is reported") {
   const std::string without = replaced(changed("tcp-response content"), "tcp-response inspect-delay 24d", "");
   const Change has_no_lua = [](SidecarUse& sidecar) { sidecar.has_lua = false; };
-  const Change has_old_script = [](SidecarUse& sidecar) { sidecar.lacks_last_try = true; };
   check_cases({{without, "`tcp-response content lua.shoal_last_try`"},
-               {without, "write `/usr/share/shoal/hold.lua` in place of `/etc/haproxy/hold.lua`", has_old_script},
                {without, "write `retries 1`", has_no_lua},
                {without + "tcp-response content accept\n", "write `retries 1`"},
                {without + "retries 1\n", ""},
@@ -194,16 +192,19 @@ TEST_CASE("a backend that sends a request to more than two workers is reported")
                 "more than two workers"}});
 }
 
-TEST_CASE("a last try that hangs after a malformed response is reported") {
-  const std::string old = changed("tcp-response content") +
-                          "tcp-response content lua.shoal_last_try unless { method GET } " + std::string(kIsFirstTry) +
-                          "\n";
-  const Change has_old_script = [](SidecarUse& sidecar) { sidecar.lacks_last_try = true; };
-  check_cases({{old, "write `tcp-response content accept if { method GET } { var("},
+TEST_CASE("rules and a script from before 1.0.0 are reported") {
+  const std::string old =
+      changed("tcp-response content") +
+      "tcp-response content lua.shoal_last_try unless { method GET } { var(txn.shoal_tries) -m found }\n";
+  const Change has_old_script = [](SidecarUse& sidecar) { sidecar.is_hold_script_outdated = true; };
+  const Change has_no_other_path = [](SidecarUse& sidecar) {
+    sidecar.is_hold_script_outdated = true;
+    sidecar.hold_script = "/etc/haproxy/hold.lua";
+  };
+  check_cases({{old, "in the form of a release before 1.0.0"},
                {old, "", [](SidecarUse& sidecar) { sidecar.version = "3.4.7"; }},
-               // The new `accept` rules would skip the operator's rule.
-               {old + "tcp-response content reject if FALSE\n", ""},
-               {packaged(), "write `/usr/share/shoal/hold.lua` in place of", has_old_script}});
+               {packaged(), "write `/usr/share/shoal/hold.lua` in place of", has_old_script},
+               {packaged(), "replace it with this release's hold.lua", has_no_other_path}});
 }
 
 TEST_CASE("the last try is neither advised nor left beside a filter") {
@@ -597,13 +598,10 @@ TEST_CASE("a count of a backend without tasks is corrected where a stopping HAPr
 }
 
 TEST_CASE("a maxconn that waiting requests could use up is reported") {
-  const Change has_old_script = [](SidecarUse& sidecar) { sidecar.hold_ignores_maxconn = true; };
   const std::string small = replaced(packaged(), "maxconn 8000", "maxconn 256");
   const std::string told = with_global("set-var proc.shoal_maxconn int(200)");
   check_cases({
       {small, ""},
-      {small, "is from an earlier release, and holds requests beyond `maxconn 256`", has_old_script},
-      {packaged(), "", has_old_script},
       {with_frontend("maxconn 200"), "write `set-var proc.shoal_maxconn int(200)` into `global`"},
       {with_frontend("bind :81 maxconn 90"), "that www has `maxconn 90`"},
       {with_frontend("maxconn 5000"), ""},

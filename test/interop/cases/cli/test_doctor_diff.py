@@ -188,13 +188,12 @@ def test_doctor_says_that_a_file_is_a_template_or_is_generated(scene):
 
 
 @test(seconds=60)
-def test_the_diff_replaces_an_earlier_hold_script_that_would_use_up_a_small_maxconn(scene):
+def test_the_diff_replaces_an_earlier_hold_script(scene):
     path = plain_file(scene)
     apply_diff(path.parent, path.name)
     script = path.with_name("hold.lua")
     script.write_text(script.read_text().replace("proc.shoal_maxconn", "proc.other"))
-    check(not diff(path.parent, path.name).stdout, "it replaces the script although no limit is near")
-    path.write_text(path.read_text().replace("global\n", "global\n    maxconn 256\n"))
+    check(any("earlier release" in finding["seen"] for finding in doctor(str(path))), "doctor calls the script good")
     apply_diff(path.parent, path.name)
     loaded = pathlib.Path(re.search(r"lua-load (\S+)", path.read_text())[1])
     check(loaded.read_bytes() == pathlib.Path(ROOT, "packaging/hold.lua").read_bytes(), f"{loaded} is not hold.lua")
