@@ -13,6 +13,9 @@ namespace shoal::admin {
 /// recognises, it must not change.
 inline constexpr std::string_view kNoSuchPath = "there is no such path";
 
+/// This is the one message about a member that lacks a feature. Commands of 1.0.0 look for the words "too old".
+inline constexpr const char* kMemberTooOld = "its version of shoal is too old for this; upgrade it";
+
 /// Classifies a message that has no code, because an older release wrote it or it came in a gossip message that has
 /// only text.
 [[nodiscard]] ErrorKind kind_of_released_text(std::string_view message);

@@ -41,25 +41,16 @@ std::uint64_t refusal_hash(Reason reason, std::string_view text) {
   return hash64(as_bytes(text), static_cast<std::uint64_t>(reason) + 1) | 1;  // Never 0, which means none.
 }
 
-/// An older sidecar refuses the state "backup" without knowing what it means. Another program may ignore it.
-void explain_unknown_backup(bool is_shoal, AnnounceAnswer& answer) {
-  if (is_shoal && !answer.is_state_unknown) return;
+/// A sidecar that is not shoal may ignore the state "backup", so its acceptance means nothing.
+void distrust_for_backup(AnnounceAnswer& answer) {
   answer.accepted = answer.pending = answer.by_operator = false;
   answer.idle = Idle::kNo;
   answer.reason = Reason::kRetry;
-  answer.reason_text = ReasonText(is_shoal ? "the sidecar is too old for task.backup, and adds no server; update it"
-                                           : "the sidecar is not shoal, and may ignore task.backup; replace it");
+  answer.reason_text = ReasonText("the sidecar is not shoal, and may ignore task.backup; replace it");
 }
 
 std::string_view guard_of(const BackendRole& role) {
   return role.is_protected ? "the route options auth and allow" : "task.protocol = \"https\"";
-}
-
-/// An older sidecar refuses the state "guarded" without knowing what it means.
-void explain_unknown_guard(const BackendRole& role, AnnounceAnswer& answer) {
-  if (!answer.is_state_unknown) return;
-  answer.reason_text =
-      joined<ReasonText>("the sidecar is too old for ", guard_of(role), ", and adds no server; update it");
 }
 
 }  // namespace
@@ -416,11 +407,7 @@ void Announcer::on_response(Instant now, std::uint64_t token, std::string_view f
       return;
     }
     sidecar->unanswered = 0;
-    if (options_.role.is_guarded()) {
-      explain_unknown_guard(options_.role, *answer);
-    } else if (options_.role.is_backup && is_ready()) {
-      explain_unknown_backup(sidecar->is_shoal, *answer);
-    }
+    if (options_.role.is_backup && is_ready() && !sidecar->is_shoal) distrust_for_backup(*answer);
     on_announce_answer(now, *sidecar, *answer, out);
     follow_move(now, *sidecar, *answer);
   }

@@ -127,7 +127,7 @@ class Announcer final {
   /// Sets whether a departure that returns asks the sidecars to let requests wait longer for this task.
   void hold_requests(Instant now, bool holds, AnnouncerOutbox& out);
 
-  /// Returns false if a change of the port would interrupt the service, because a sidecar is too old or all are gone.
+  /// Returns false if a change of the port would interrupt the service, because a sidecar is not shoal or all are gone.
   [[nodiscard]] bool can_move() const;
   /// Returns how far the slowest sidecar has followed the last change of the port.
   [[nodiscard]] MoveProgress move_progress() const;
@@ -208,7 +208,6 @@ class Announcer final {
     std::optional<std::uint32_t> in_flight;  // From the last answer to the present depart.
     Others others = Others::kUnknown;
     MoveStage move = MoveStage::kDone;
-    bool is_too_old_to_move = false;
     bool holds = false;
   };
 

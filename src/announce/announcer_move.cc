@@ -33,14 +33,12 @@ void Announcer::begin_move(Instant now, std::uint16_t port) {
 
 void Announcer::follow_move(Instant now, Sidecar& sidecar, const AnnounceAnswer& answer) {
   if (answer.move == MoveStage::kUnsupported) {
-    // The response has no move stage. Either the sidecar is too old to support moves, or it rejected the query without
-    // consulting its HAProxies. An acceptance or a count of HAProxies rules out the second case.
-    if (answer.accepted || answer.proxies_total > 0) sidecar.is_too_old_to_move = true;
+    // The response has no move stage. Either the sidecar is not shoal, or it rejected the query without consulting its
+    // HAProxies.
     if (answer.accepted || answer.by_operator) sidecar.move = MoveStage::kDone;
     if (answer.reason == Reason::kFix && !sidecar.had_us) sidecar.move = MoveStage::kDone;
     return;
   }
-  sidecar.is_too_old_to_move = false;
   if (moved_at_ == kNever) return;
   const Duration age = now - moved_at_;
   // Do not wait for a sidecar that cannot use the new port if it never had the old port in rotation either.
@@ -62,7 +60,7 @@ Instant Announcer::move_waits_until(const Sidecar& sidecar) {
 
 bool Announcer::can_move() const {
   return !has_lost_all_sidecars() && std::none_of(sidecars_.begin(), sidecars_.end(), [](const Sidecar& sidecar) {
-    return is_here(sidecar.status) && (sidecar.is_too_old_to_move || !sidecar.is_shoal);
+    return is_here(sidecar.status) && !sidecar.is_shoal;
   });
 }
 

@@ -7,8 +7,6 @@
 namespace shoal::announce {
 namespace {
 
-/// Sidecars with this protocol version or later support tasks that are in several backends.
-constexpr std::uint32_t kSeveralBackendsVersion = 2;
 constexpr std::size_t kSidecarsMax = Announcer::Options{}.sidecars_max;
 
 bool is_about_sidecar(const AnnouncerEffect& effect) {
@@ -56,24 +54,18 @@ void AnnouncerSet::collect(std::size_t index, AnnouncerEffect effect) {
 }
 
 AnnouncerSet::Effects AnnouncerSet::on_sidecar(Instant now, std::string_view name, const Endpoint& gossip,
-                                               MemberStatus status, std::uint32_t version) {
+                                               MemberStatus status, bool is_shoal) {
   history_.on_member(name, gossip, is_here(status));
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
-    // An old sidecar stores one backend per task, so announcing a second backend would overwrite the first. Tell the
-    // other backends' announcers that such a sidecar has left, which also handles a sidecar that was downgraded.
-    const bool is_too_old = i > 0 && version < kSeveralBackendsVersion && is_here(status);
-    announcer.on_sidecar(now, name, gossip, is_too_old ? MemberStatus::kLeft : status, version > 0, out);
+    // A sidecar of shoal's Go prototype stores one backend per task, so announcing a second backend would overwrite the
+    // first. Tell the other backends' announcers that such a sidecar has left.
+    const bool is_skipped = i > 0 && !is_shoal && is_here(status);
+    announcer.on_sidecar(now, name, gossip, is_skipped ? MemberStatus::kLeft : status, is_shoal, out);
   });
 }
 
 AnnouncerSet::Effects AnnouncerSet::on_solicit(Instant now, std::uint64_t query_ref, std::string_view from,
                                                Bytes payload) {
-  backends_.front().announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
-    const bool had_accepted = sidecar.name == from && sidecar.answered == Announcer::Answered::kAccepted;
-    // If a sidecar requests an announcement although it has already accepted this task, it has probably restarted and
-    // forgotten the task. The test of `proxies_total` excludes sidecars of shoal's Go prototype, which never set it.
-    if (had_accepted && sidecar.proxies_total > 0) history_.on_forgotten_by(now, sidecar.gossip);
-  });
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
     i == 0 ? announcer.on_solicit(now, query_ref, from, payload, out) : announcer.on_solicit_answered(now, from, out);
   });

@@ -40,14 +40,12 @@ class AnnouncerSet {
   /// A returned span is valid until the next call that returns Effects.
   using Effects = std::span<const Effect>;
 
-  /// The first target is the primary backend. Old sidecars that support only one backend per task learn only of the
-  /// primary backend.
+  /// The first target is the primary backend. A sidecar that is not shoal learns of no other.
   AnnouncerSet(std::span<const Target> targets, std::uint64_t start_id, Rng rng, Instant now);
 
-  // The methods below forward to the Announcer methods of the same names. `version` is the protocol version in the
-  // sidecar's gossip tag `shoal`, or 0 if the sidecar is not a shoal process.
+  // The methods below forward to the Announcer methods of the same names.
   [[nodiscard]] Effects on_sidecar(Instant now, std::string_view name, const Endpoint& gossip, MemberStatus status,
-                                   std::uint32_t version);
+                                   bool is_shoal);
   /// Sets the details that the task gives to a sidecar that asks before the worker is ready. `port` is the port that
   /// the task's first service will announce.
   void describe_task(std::uint16_t port, WorkerKind worker) {

@@ -128,11 +128,6 @@ shoal_v1_ReasonCode code_of(Reason reason) {
   SHOAL_UNREACHABLE();
 }
 
-/// Released sidecars refuse a state that they do not know with one of these two texts, and with no code of its own.
-bool refuses_unknown_state(std::string_view reason) {
-  return reason.starts_with("the sidecar is too old") || reason.starts_with("this state word");
-}
-
 /// The Go prototype's tasks say this when they were given no pool.
 constexpr std::string_view kNoPoolOfGo = "<none_backend>";
 
@@ -150,7 +145,7 @@ Bytes encode(const Announcement& message, MutableBytes memory) {
   set_text(raw.state, text_of(message.state, message.role));
   raw.backup = message.role.is_backup;
   raw.alternative = message.role.is_alternative;
-  // An older proxy refuses a task that has the flag `has_routes` but no routes. Only a protected task wants that.
+  // A task with options but no routes sets `has_options` instead of `has_routes`, unless it is protected.
   raw.has_options = message.role.has_only_options && !message.role.is_protected;
   raw.has_routes = message.role.has_routes && !raw.has_options;
   // The longest announcement has no room for this beside the longest state, in which no sidecar serves the task.
@@ -240,7 +235,6 @@ std::optional<AnnounceAnswer> decode_announce_answer(Bytes payload) {
   out.takes_lifelines = raw.takes_lifelines;
   if (number_of(raw.move) <= shoal_v1_MoveStage_MOVE_DONE) out.move = static_cast<MoveStage>(raw.move);
   out.holds = raw.holds;
-  out.is_state_unknown = refuses_unknown_state(out.reason_text);
   if (out.reason_text == kOnStandbyReason) out.idle = Idle::kOnStandby;
   if (out.reason_text == kEjectedReason) out.idle = Idle::kEjected;
   return out;

@@ -106,8 +106,8 @@ ListState HaproxyList::state_after(Instant now, const Entry& entry, MemberStatus
   if (entry.state == State::kFailed && has_left && trusts_gossip_) return State::kPresumedGone;
   if (entry.state != State::kPresent) return entry.state;
   if (!has_left) return State::kFailed;
-  // An older sidecar does not say what becomes of its HAProxy, and it usually stops together with it. If a newer one
-  // has left without saying so, we have missed its last update, and the other members' lists will tell.
+  // A sidecar that is not shoal does not say what becomes of its HAProxy, and it usually stops together with it. If a
+  // shoal has left without saying so, we have missed its last update, and the other members' lists will tell.
   return entry.mark.run == 0 ? State::kPresumedGone : State::kStopped;
 }
 

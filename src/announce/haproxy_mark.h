@@ -1,6 +1,6 @@
 // A HaproxyMark tells the cluster which HAProxy a sidecar (the shoal process beside HAProxy) manages, and whether that
-// HAProxy keeps serving when the sidecar leaves. The mark follows the tags in the sidecar's gossip metadata. serf and
-// older versions of shoal pass these bytes on without reading them, and users do not see them as a tag.
+// HAProxy keeps serving when the sidecar leaves. The mark follows the tags in the sidecar's gossip metadata. serf
+// passes these bytes on without reading them, and users do not see them as a tag.
 #pragma once
 
 #include <cstdint>

@@ -49,7 +49,7 @@ struct BackendRole {
   bool has_routes = false;      // Its announcement or key has routes or their options, which are kept elsewhere.
   bool speaks_http2 = false;    // task.protocol
   WarmUp warm_up{};
-  bool has_only_options = false;  // `has_routes` is true for options alone, which older proxies cannot take.
+  bool has_only_options = false;  // `has_routes` is true for options alone.
   bool is_protected = false;      // The routes have `auth` or `allow`, so only a proxy that enforces them may serve it.
   bool speaks_tls = false;        // task.protocol
 
@@ -89,7 +89,7 @@ struct Departure {
 
 /// How far a sidecar's HAProxies have followed a task to its new port, from worst to best. The wire has these numbers.
 enum class MoveStage : std::uint8_t {
-  kUnsupported,  // The sidecar is too old, or has sent a value that this version does not know.
+  kUnsupported,  // The sidecar has sent no stage, or a value that this version does not know.
   kBlocked,      // The new port cannot get requests, and the answer's reason says why.
   kMoving,       // A server at an earlier port may still get new requests.
   kDraining,     // It gets no new requests, but some are in flight.
@@ -110,7 +110,7 @@ inline constexpr std::string_view kOperatorPrefix = "an operator ";
   return reason == Reason::kFix && !by_operator;
 }
 
-/// Which HAProxy processes a sidecar's counts cover: see DepartResponse in shoal.proto. Zeros from an older sidecar.
+/// Which HAProxy processes a sidecar's counts cover: see DepartResponse in shoal.proto.
 struct ProcessWatch {
   std::uint32_t id = 0;
   std::uint32_t processes = 0;
@@ -150,10 +150,9 @@ struct AnnounceAnswer {
   std::uint32_t proxies_in_rotation = 0;
   bool takes_lifelines = false;  // The sidecar notices the end of a connection that the task holds to it.
   ProcessWatch watch;
-  // The decoder derives these three from `reason_text`, and the encoder ignores them.
+  // The decoder derives these two from `reason_text`, and the encoder ignores them.
   Idle idle = Idle::kNo;
   bool by_operator = false;
-  bool is_state_unknown = false;  // The sidecar is too old for the announced state.
 
   MoveStage move = MoveStage::kUnsupported;
   bool holds = false;  // Every HAProxy lets requests wait while this backend is empty.
@@ -230,7 +229,7 @@ struct ServersAnswer {
   static constexpr std::size_t kMost = 16;
   InlineVector<ServerNote, kMost> servers;
   std::uint32_t next = 0;     // The number to ask for next; 0: that was all.
-  std::uint32_t list_id = 0;  // The same for all pages of one list. 0: an older sidecar.
+  std::uint32_t list_id = 0;  // The same for all pages of one list.
   std::uint32_t age_ms = 0;
   FixedString<47> doubt;
 };

@@ -1,7 +1,6 @@
 // Encodes and decodes the request of `shoal renew`, which makes a task (a `shoal task` process) replace the server
 // process that it runs. The request reuses `steer`, the gossip query for operator commands, with the command field
-// `wish` set to WISH_RENEW. Older tasks reject that value. The response is a ReportPart, one piece of the task's JSON
-// report on the renewal.
+// `wish` set to WISH_RENEW. The response is a ReportPart, one piece of the task's JSON report on the renewal.
 #pragma once
 
 #include <cstdint>

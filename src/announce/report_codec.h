@@ -1,7 +1,6 @@
 // Defines the messages with which a command fetches a sidecar's report, such as its routes or the findings for `shoal
 // doctor` (ReportRequest in proto/shoal.proto). A report comes in parts, because it may not fit into one message. The
-// request reuses the gossip query `shares`. A sidecar too old for reports still responds to that query, so the client
-// can distinguish it from an unreachable sidecar.
+// request reuses the gossip query `shares`.
 #pragma once
 
 #include <cstddef>
@@ -29,7 +28,7 @@ struct ReportPart {
 
   std::uint32_t size = 0;  // This is the size of the whole report, or 0 if the sidecar has discarded the report.
   std::string text{};
-  bool is_report = true;  // This is false in the response of a sidecar that is too old for reports.
+  bool is_report = true;  // This is false if the response holds no part of a report.
 };
 
 /// REQUIRES: `memory` has at least kPayloadBytesMax bytes.
@@ -45,7 +44,7 @@ struct ReportPart {
 [[nodiscard]] std::string to_text(const ReportRequest& request);
 [[nodiscard]] std::string to_text(const ReportPart& part);
 [[nodiscard]] std::optional<ReportRequest> parse_report_request(std::string_view text);
-/// An empty `text`, which older sidecars send, yields a part whose `is_report` is false.
+/// An empty `text` yields a part whose `is_report` is false.
 [[nodiscard]] std::optional<ReportPart> parse_report_part(std::string_view text);
 
 /// ReportAssembly reassembles a report. The first part determines the part size, and the rest may arrive in any order.

@@ -16,8 +16,6 @@ namespace shoal::announce {
 
 inline constexpr std::string_view kRulesQuery = "rules";
 inline constexpr std::string_view kSharesQuery = "shares";
-/// A member supports the queries `rules` and `shares` if its gossip tag `shoal` has at least this protocol version.
-inline constexpr std::uint32_t kKnowsRules = 3;
 
 /// SharesRequest asks a sidecar for one part of its report on how requests are shared.
 struct SharesRequest {

@@ -5,15 +5,6 @@
 #include "base/hash.h"
 
 namespace shoal::announce {
-namespace {
-
-// If HAProxy reloads while its sidecar is down, the restarted sidecar cannot count the requests that the old HAProxy
-// process is still finishing. We therefore distrust the counts for this long after a restart. This timer is used only
-// for older sidecars, which do not report which processes they monitor. Newer sidecars keep an equal timer themselves
-// (kWatchIsNewFor in haproxy/runtime/runtime_session.cc).
-constexpr Duration kUnsureAfterRestart = 10min;
-
-}  // namespace
 
 SidecarHistory::Sidecar* SidecarHistory::find(const Endpoint& gossip) {
   for (Sidecar& sidecar : sidecars_) {
@@ -55,9 +46,9 @@ void SidecarHistory::on_answer(const Endpoint& gossip, const ProcessWatch& watch
   if (is_new_watch && watch.processes != sidecar->watch.processes) {
     // HAProxy was replaced while the sidecar was not monitoring it, so the old process may have requests that nobody
     // counts. Distrust the sidecar's counts until it responds with a `watch.id` of 0, which it does after ten minutes.
-    sidecar->unsure_until = kNever;
+    sidecar->is_unsure = true;
   } else if (watch.processes != 0 || watch.id != 0) {
-    sidecar->unsure_until = Instant{};
+    sidecar->is_unsure = false;
     sidecar->watch = watch;
   }
   const auto is_succeeded = [&](const Sidecar& s) {
@@ -68,25 +59,19 @@ void SidecarHistory::on_answer(const Endpoint& gossip, const ProcessWatch& watch
   while (sidecars_.size() > static_cast<std::size_t>(kept)) sidecars_.swap_erase(sidecars_.size() - 1);
 }
 
-void SidecarHistory::on_forgotten_by(Instant now, const Endpoint& gossip) {
-  Sidecar* const sidecar = find(gossip);
-  if (sidecar != nullptr && sidecar->watch.processes == 0) sidecar->unsure_until = now + kUnsureAfterRestart;
-}
-
 bool SidecarHistory::has_lost() const {
   return std::any_of(sidecars_.begin(), sidecars_.end(), [](const Sidecar& s) { return !s.is_here; });
 }
 
-bool SidecarHistory::is_unsure(Instant now) const {
-  return std::any_of(sidecars_.begin(), sidecars_.end(),
-                     [now](const Sidecar& s) { return s.is_here && now < s.unsure_until; });
+bool SidecarHistory::is_unsure() const {
+  return std::any_of(sidecars_.begin(), sidecars_.end(), [](const Sidecar& s) { return s.is_here && s.is_unsure; });
 }
 
-bool SidecarHistory::covers(Instant now, const IpAddress& peer) const {
+bool SidecarHistory::covers(const IpAddress& peer) const {
   bool is_covered = false;
   for (const Sidecar& sidecar : sidecars_) {
     if (!same_host(sidecar.gossip.addr, peer)) continue;
-    if (!sidecar.is_here || now < sidecar.unsure_until) return false;
+    if (!sidecar.is_here || sidecar.is_unsure) return false;
     is_covered = true;
   }
   return is_covered;

@@ -7,7 +7,7 @@
 //
 // A sidecar is "unsure" if it has recently restarted or reconnected to HAProxy, and monitors different HAProxy
 // processes than before. The earlier processes may still be finishing requests to the task, but nobody counts those
-// requests. Newer sidecars identify the monitored processes in their responses, in a ProcessWatch.
+// requests. Sidecars identify the monitored processes in their responses, in a ProcessWatch.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,6 @@
 #include "announce/messages.h"
 #include "base/containers.h"
 #include "base/endpoint.h"
-#include "base/time.h"
 
 namespace shoal::announce {
 
@@ -30,15 +29,12 @@ class SidecarHistory {
   /// Records that a sidecar has joined, disappeared or changed its address.
   void on_member(std::string_view name, const Endpoint& gossip, bool is_here);
   void on_answer(const Endpoint& gossip, const ProcessWatch& watch);
-  /// Records that a sidecar requested a new announcement although it had already accepted the task. For a sidecar that
-  /// sends no ProcessWatch, this is the only sign of a restart.
-  void on_forgotten_by(Instant now, const Endpoint& gossip);
 
   [[nodiscard]] bool has_lost() const;
-  [[nodiscard]] bool is_unsure(Instant now) const;
+  [[nodiscard]] bool is_unsure() const;
   /// Returns true if the sidecars' counts include all connections from `peer`. This requires a live sidecar at that
   /// address, and no lost or unsure sidecar there.
-  [[nodiscard]] bool covers(Instant now, const IpAddress& peer) const;
+  [[nodiscard]] bool covers(const IpAddress& peer) const;
 
  private:
   struct Sidecar {
@@ -48,7 +44,7 @@ class SidecarHistory {
     bool has_answered = false;
     // `watch` is the sidecar's last trusted report. It is not updated by a response that makes the sidecar unsure.
     ProcessWatch watch;
-    Instant unsure_until{};
+    bool is_unsure = false;
   };
 
   Sidecar* find(const Endpoint& gossip);

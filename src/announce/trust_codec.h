@@ -66,7 +66,7 @@ struct Welcome {
   std::string refusal{};
 };
 
-/// A KeysMark identifies a process's gossip keys. The digest is 0 if the process is too old to state one.
+/// A KeysMark identifies a process's gossip keys. The digest is 0 if the process has stated none.
 struct KeysMark {
   std::uint32_t epoch = 0;
   std::uint32_t digest = 0;

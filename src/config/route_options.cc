@@ -100,8 +100,8 @@ std::optional<std::string> take_option_word(std::string_view& text) {
   return word;
 }
 
-/// Returns an equivalent of the service's options without a route's own strip_prefix, if there is one. Older proxies
-/// refuse a task that has such a value.
+/// Returns an equivalent of the service's options without a route's own strip_prefix, if there is one. That form is
+/// shorter, and all routes and options of a service must fit into one announcement.
 route::Options with_shared_strip(const Service& service) {
   const route::Declaration declared = service.declaration();
   route::Options rest = declared.options;
@@ -165,8 +165,7 @@ std::string settle_routes(Service& service) {
     service.route_options = options;
     return route::claims_of(service.declaration()).option_fault;
   }
-  // The conditions become part of the routes, which an older proxy then refuses. It would ignore them as options, and
-  // give the task all requests of the wider route.
+  // The conditions match and match_header are announced as part of the routes, and not as options.
   std::vector<std::string> narrowed;
   for (const std::string& written : service.written_routes) {
     route::Options conditions = options.for_route(narrowed.size() + 1);
@@ -179,11 +178,6 @@ std::string settle_routes(Service& service) {
     if (options.is_on(route::stored_name(route::kStripPrefix, narrowed.size())) &&
         route::path_of(narrowed.back()).empty()) {
       return route::about_route(written, "has no prefix to strip; give strip_prefix to a route with a path");
-    }
-    // An older proxy would drop redirect_status from this route, so the status goes into the value of `redirect` here.
-    if (const route::Values target = claimed.front().options.values_of(route::kRedirect); !target.empty()) {
-      options.put(route::kRedirect, {});
-      options.put(route::stored_name(route::kRedirect, narrowed.size()), target);
     }
   }
   for (std::size_t number = 0; number <= narrowed.size(); ++number) {

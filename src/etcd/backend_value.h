@@ -6,11 +6,11 @@
 // `state` is "ready", "draining", "backup" or "guarded". Unknown fields are ignored. Malformed "tags" are ignored too,
 // because other programs use that field with other types.
 //
-// For a backup server we write "backup": true, and also the state "backup" instead of "ready". Older sidecars reject
-// that state, which keeps them from using the backup as a normal server. When parsing, either field marks a backup.
+// For a backup server we write "backup": true, and also the state "backup" instead of "ready". A reader that does not
+// know backups rejects that state. When parsing, either field marks a backup.
 //
-// Likewise, a server that speaks TLS or whose routes are protected has the state "guarded", because older sidecars
-// would ignore its "protocol" and "route_options". When parsing, those two fields count whatever the state is.
+// Likewise, a server that speaks TLS or whose routes are protected has the state "guarded", because a reader
+// might ignore its "protocol" and "route_options". When parsing, those two fields count whatever the state is.
 #pragma once
 
 #include <cstddef>

@@ -23,7 +23,7 @@ void RollCall::on_answers(Instant now, std::span<const Survey::Sidecar> sidecars
   const bool is_first = readers_ == Readers::kUnasked;
   for (const Survey::Sidecar& sidecar : sidecars) {
     const bool follows = sidecar.answer == kMovesQuestion;
-    // A silent sidecar is awaited too. If it turns out to be too old, it never confirms, and the move fails harmlessly.
+    // A silent sidecar is awaited too. If it never confirms, the move fails harmlessly.
     if (is_first && (follows || !sidecar.answer)) awaited_.push_back(sidecar.name);
     if (!is_first && follows) std::erase(awaited_, sidecar.name);
   }

@@ -17,7 +17,7 @@
 
 namespace shoal::etcd {
 
-/// A sidecar that supports port changes echoes this question as its answer. Older sidecars send an empty answer.
+/// A sidecar that supports port changes echoes this question as its answer.
 inline constexpr std::string_view kMovesQuestion = "moves";
 
 class RollCall {

@@ -58,8 +58,7 @@ class ShareKeys {
 /// Parses a rule. Returns an error message, or an empty string on success. If the value lacks "@VERSION", the rule's
 /// version is 0.
 [[nodiscard]] std::string read_rule_value(std::string_view backend, std::string_view value, share::VersionedRule& out);
-/// Returns the value for a "remembered/" key. The memory has its own key because older sidecars reject a rule with
-/// extra fields.
+/// Returns the value for a "remembered/" key. The memory has its own key because a rule with extra fields is invalid.
 [[nodiscard]] std::string memory_value(const share::VersionedRule& rule, const share::RuleMemory& memory);
 /// Returns nullopt if the value is malformed or belongs to another rule.
 [[nodiscard]] std::optional<share::RuleMemory> read_memory_value(const share::VersionedRule& rule,

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "announce/messages.h"
 #include "config/values.h"
@@ -17,11 +16,7 @@ Bytes encode_meta(const Tags& tags, MutableBytes memory) {
   return writer.ok() ? writer.written() : Bytes{};
 }
 
-std::uint32_t shoal_version(std::string_view tag) {
-  std::uint32_t version = 0;
-  const auto [end, error] = std::from_chars(tag.data(), tag.data() + tag.size(), version);
-  return tag.empty() ? 0 : error == std::errc{} && end == tag.data() + tag.size() ? std::max(version, 1U) : 1;
-}
+bool runs_shoal(const serf::Member& member) { return !wire::tag_value(member.meta(), kShoalTag).empty(); }
 
 Tags tags_of(std::span<const config::Tag> operators, std::string_view role, std::string_view state) {
   Tags tags = {{"role", std::string(role)},

@@ -2,7 +2,6 @@
 // operator configured (`operators` below).
 #pragma once
 
-#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -12,19 +11,19 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "config/config.h"
+#include "serf/members.h"
 
 namespace shoal::gossip {
 
 using Tags = std::vector<std::pair<std::string, std::string>>;
 
-/// This tag distinguishes shoal from other serf members with the same role tag, such as a stock serf agent. Its value
-/// is the version of shoal's query protocol.
+/// This tag distinguishes shoal from other serf members with the same role tag, such as a stock serf agent or shoal's
+/// Go prototype. Its value is the version of shoal's query protocol.
 inline constexpr std::string_view kShoalTag = "shoal";
-/// Version 2 adds support for several backends per task. Version 3 adds rules that split traffic by tag.
 inline constexpr std::string_view kShoalTagValue = "3";
 
-/// Parses a value of kShoalTag. Returns 0 if the value is empty (the member is not shoal), and 1 if it is not a number.
-[[nodiscard]] std::uint32_t shoal_version(std::string_view tag);
+/// Returns true if the member has kShoalTag, and so understands shoal's own queries.
+[[nodiscard]] bool runs_shoal(const serf::Member& member);
 
 [[nodiscard]] Tags tags_of(std::span<const config::Tag> operators, std::string_view role, std::string_view state);
 /// Fails unless the operator's tags and the built-in tags together fit into serf's 512 bytes of metadata, in every role

@@ -40,7 +40,7 @@ bool Demands::add(const Saved& task, std::uint64_t change) {
   List& list = by_backend_[task.backend];
   auto known = find_demand(list, task);
   if (known == list.end() && task.token != 0) {
-    // An older shoal has saved the task's demand without its token.
+    // A saved demand may lack its token.
     Saved older = task;
     older.token = 0;
     const auto saved = find_demand(list, older);
@@ -106,7 +106,7 @@ bool Demands::is_superseded(const Demand& demand, const Choice& choice, const Ta
            (knows_its_tasks && tasks.ready.contains(demand.version));
   }
   if (!demand.is_restored) return true;
-  // An earlier release may have saved this demand for a task on standby. An upgrade must not open the route, so the
+  // A demand without a version may have been saved for a task on standby. Loading it must not open the route, so the
   // demand lasts as long as it would have there, or until the next command.
   const bool is_commanded = choice.revision > tasks.known_since_ms && choice.set_to_zero.empty();
   const bool is_rolled_back = choice.revision > tasks.known_since_ms && choice.rolled_back.contains(choice.set_to_zero);

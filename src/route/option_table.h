@@ -11,8 +11,8 @@
 
 namespace shoal::route {
 
-/// In files and on the wire, this option keeps the encoding that older shoal releases expect, such as the bare word
-/// "strip" (see options.h). All other options are encoded as NAME=VALUE.
+/// In files and on the wire, this option has an encoding of its own, such as the bare word "strip"
+/// (see options.h). All other options are encoded as NAME=VALUE.
 inline constexpr std::string_view kStripPrefix = "strip_prefix";
 inline constexpr std::string_view kAddSlash = "add_slash";
 inline constexpr std::string_view kAllow = "allow";
@@ -22,8 +22,8 @@ inline constexpr std::string_view kMaintenance = "maintenance";
 inline constexpr std::string_view kMatch = "match";
 inline constexpr std::string_view kMatchHeader = "match_header";
 inline constexpr std::string_view kMaxBody = "max_body";
-/// This pair holds the value of strip_prefix that one route has for itself. An older proxy would give the worker wrong
-/// paths, so the name makes it refuse the task (see options.h).
+/// This pair holds the value of strip_prefix that one route has for itself. A proxy that ignored it would give the
+/// worker wrong paths, so the name makes such a proxy refuse the task (see options.h).
 inline constexpr std::string_view kOwnStrip = "require_strip";
 inline constexpr std::string_view kPlainHttp = "plain_http";
 inline constexpr std::string_view kRedirect = "redirect";

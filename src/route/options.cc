@@ -298,7 +298,7 @@ const OptionSpec* Options::conflict_with(const Options& other) const {
 }
 
 bool Options::outranks(const Options& other) const {
-  // Compare strips_prefix() first, to agree with older shoal releases, which compare only that flag.
+  // Compare strips_prefix() first, because all releases must break a tie in the same order.
   return std::pair(strips_prefix(), pairs()) > std::pair(other.strips_prefix(), other.pairs());
 }
 

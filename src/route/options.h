@@ -2,9 +2,9 @@
 //
 //   strip 2.auth=staff allow=10.0.0.0/8,10.1.0.0/16 response_header=X-Team:web%20shop
 //
-// The word "strip" stands for the option strip_prefix. It comes first, because older shoal releases look for it there
-// and ignore the rest. Every other option is a NAME=VALUE pair. Pairs are sorted by name, so that equal options give
-// equal strings. A value is a comma-separated list of percent-encoded elements, so it contains no characters that are
+// The word "strip" stands for the option strip_prefix. It has that meaning only as the first word. Every other
+// option is a NAME=VALUE pair. Pairs are sorted by name, so that equal options give equal strings.
+// A value is a comma-separated list of percent-encoded elements, so it contains no characters that are
 // special to HAProxy. A name that begins with a number applies only to the service's route with that number.
 //
 // A pair whose name is not in option_table() is kept and forwarded to other proxies, because a newer release may
@@ -87,8 +87,7 @@ class Options {
   /// Returns an option that is marked `tasks_must_agree` and has a different value in `other`, or null.
   [[nodiscard]] const OptionSpec* conflict_with(const Options& other) const;
   /// Returns true if these options win the tie when two proxies have different options for a route. The order is total.
-  /// An older release forwards a route without its pairs. That copy must not replace the original, so options with
-  /// pairs rank above the same options without them.
+  /// Options with pairs rank above the same options without them.
   [[nodiscard]] bool outranks(const Options& other) const;
 
   friend bool operator==(const Options&, const Options&) = default;

@@ -10,7 +10,7 @@
 // mark.
 //
 // The value of a route with options begins with "&", so that one test sends all other requests past the rules for
-// options. The haproxy.cfg of an older release takes such a value for an unknown backend, and answers 503.
+// options.
 //
 // A route with the option `redirect` or `respond` leads to the backend shoal_answer. In place of that option and of
 // response_header, its value has `status`, `body`, `location`, and `h-NAME` for each header. It has `query` if the

@@ -17,7 +17,7 @@ constexpr std::string_view kHeader = "# shoal routes ";
 constexpr std::string_view kFormat = "1";
 constexpr std::string_view kProtectedFormat = "1-protected";
 constexpr std::string_view kAdvice = "# shoal writes this file; see `shoal routes`.\n";
-// Older versions wrote no footer, so a missing one means a loss only in a file with this line.
+// The footer is optional, so a missing one means a loss only in a file with this line.
 constexpr std::string_view kFooterPromise = "# The last line marks the end of the file.\n";
 constexpr std::string_view kFooter = "# end of shoal routes ";
 constexpr std::string_view kEntryMark = "#@ ";

@@ -15,10 +15,10 @@
 //
 // The "#!" lines store the Demands, each as "BACKEND ROUTES OPTIONS" with percent-encoded routes. A comma ends
 // ROUTES. The demand of a version continues there with "VERSION,SINCE,SCOPE,", and that of a token with
-// "VERSION,SINCE,SCOPE,TOKEN,". Earlier releases skip what they do not know.
+// "VERSION,SINCE,SCOPE,TOKEN,". A reader skips the fields that it does not know.
 //
-// A file with a protected route has the format "1-protected". An older shoal would serve such a route without its
-// protection, and this name makes it refuse to start instead. The two formats do not differ otherwise.
+// A file with a protected route has the format "1-protected". A reader that cannot enforce protections must refuse
+// that name. The two formats do not differ otherwise.
 //
 // The entries of `shoal proxy` also hold the routes' options (see proxy_map.h).
 #pragma once

@@ -76,7 +76,7 @@ bool Entry::is_newer_than(const Entry& other) const {
   const auto theirs = std::tie(other.version, since_ms, other.target.backend);
   if (ours != theirs) return ours > theirs;
   if (target.options != other.target.options) return target.options.outranks(other.target.options);
-  // An earlier release passes an entry on without its sponsor and origin.
+  // A copy of an entry may lack its sponsor and origin.
   return std::pair(origin_word(origin), sponsor_text("", target.sponsor)) >
          std::pair(origin_word(other.origin), sponsor_text("", other.target.sponsor));
 }

@@ -340,7 +340,7 @@ bool Router::may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) con
 bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry, const Task& asker) {
   const std::string_view pairs = entry.target.options.pairs();
   // A task that we have not discovered yet may have declared the entry's NAME=VALUE options, so keep them. An entry
-  // without such options gets no such protection, because a proxy that runs an older shoal may just have dropped them.
+  // without such options gets no such protection, so that a task which adds the first options does not have to wait.
   // A reload, or a command that is newer than the entry, need not wait for that. An entry that is newer than our rule
   // may come from a proxy that has a newer rule.
   const bool is_commanded = asker.revision > static_cast<std::uint64_t>(entry.version) || !asker.former.empty();

@@ -128,7 +128,7 @@ class Router {
   /// Takes the options of these tokens out of force. Call this after load(), and whenever the tokens change.
   void set_revoked(RevokedTokens tokens);
   /// Call this for a token that has just been revoked. Once all tasks are known, the token becomes the sponsor of the
-  /// routes that it allows, that no task claims, and that an older shoal has recorded without a sponsor.
+  /// routes that it allows, that no task claims, and that are stored without a sponsor.
   void suspect(Permit permit) { suspects_.insert_or_assign(permit.token, std::move(permit)); }
   /// Removes from the table the routes of revoked tokens that are no longer in force. Call this after any change.
   void follow_revocations(std::int64_t now_ms);

@@ -25,7 +25,7 @@ struct VersionedRule {
   // This is the command's Unix time in ms, raised if necessary to exceed all versions known to the command.
   std::uint64_t version = 0;
   RuleText text;  // The text is empty if the rule was cleared.
-  // Records which releases of the service were running when the rule was set. Members that run an older shoal drop this
+  // Records which releases of the service were running when the rule was set. A copy of the rule may lack this
   // field, so it affects neither is_newer_than() nor RuleBook::digest().
   std::optional<RuleMemory> memory{};
   // In a cluster with tokens, this MAC shows that a proxy has accepted the rule. It is not part of the digest either.

@@ -1,5 +1,5 @@
 // RuleMemory records which versions of a service existed when a traffic-splitting rule was set. It is kept apart from
-// the rule's text, which older shoal members must still be able to parse.
+// the rule's text, whose format is fixed.
 //
 // For example, v1 and v2 are running, and the operator sets `version=v2 100%`. If v2's tasks (instances) stop, shoal
 // must tell a leftover version from a new release that replaces v2. The memory lists v1, so v1 counts as a leftover

@@ -177,7 +177,7 @@ bool KeyFollower::should_take(Instant now, const Endpoint& from, const ClusterKe
   if (theirs.keys.empty()) return false;
   if (!is_proxy()) {
     if (has_session_with(from)) return theirs.epoch >= highest_epoch();
-    // Nothing is known about the epoch of a proxy that is too old to state one.
+    // Nothing is known about the epoch of a proxy that has not stated its keys.
     const std::vector<const Peer*> live = live_proxies();
     return std::all_of(live.begin(), live.end(), [&theirs](const Peer* peer) {
       return peer->keys.digest != 0 && peer->keys.epoch < theirs.epoch;

@@ -664,7 +664,7 @@ void TruthChecker::on_accepted(World& world, std::size_t which, const announce::
 void TruthChecker::on_drained(World& world, std::size_t which, const announce::Standing&) {
   ++drained;
   const Start& start = world.starts()[which];
-  const bool task_is_unsure = histories_.at(which).is_unsure(world.now()) || !start.ever_accepted;
+  const bool task_is_unsure = histories_.at(which).is_unsure() || !start.ever_accepted;
   for (std::size_t host = 0; host < world.hosts(); ++host) {
     world.host(host).each_process([&](HaproxyProcess& process) {
       const ModelServer* server = server_of(process, start);

@@ -18,7 +18,7 @@ namespace {
 constexpr std::uint8_t kHaproxiesLane = 6;
 // These are the timeouts of a query's three attempts. Two exchanges in a row must fit into the 3 s of a command.
 constexpr std::array<Duration, 3> kListWaits = {250ms, 350ms, 600ms};
-// The lists of this many members are fetched, so that one dead or older member does not hide an absent sidecar.
+// The lists of this many members are fetched, so that one dead member does not hide an absent sidecar.
 constexpr std::size_t kListPartners = 3;
 // `shoal force-leave` tells this many sidecars and this many tasks. The others hear of it in their next exchange.
 constexpr std::size_t kDismissalPartners = 16;
@@ -170,7 +170,7 @@ void HaproxyDirectory::exchange(Reach reach, std::function<void(bool)> done) {
   };
   const std::string message = own_message();
   for (const MemberRole role : {MemberRole::kSidecar, MemberRole::kTask}) {
-    const auto partners = role == MemberRole::kTask ? sample_members(gossip_, role, reach.tasks, knows_rules)
+    const auto partners = role == MemberRole::kTask ? sample_members(gossip_, role, reach.tasks, runs_shoal)
                                                     : sample_members(gossip_, role, reach.sidecars, has_haproxy_mark);
     for (const serf::Member* const member : partners) {
       if (queries_ == nullptr) {

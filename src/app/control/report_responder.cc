@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "admin/api_error.h"
 #include "admin/tokens.h"
 #include "app/control/packed_text.h"
 
@@ -93,7 +94,7 @@ admin::SidecarReport ReportResponder::report_routes(std::string_view question, s
   if (question.starts_with(admin::kAskProposal))
     proposal = route::parse_proposal(question.substr(admin::kAskProposal.size()));
   if (!is_about_one && !looks_up && !maintenance && !proposal && question != admin::kAskRoutes)
-    return {{}, "its version of shoal is too old for this question", false, ErrorKind::kTooOld};
+    return {{}, admin::kMemberTooOld, false, ErrorKind::kTooOld};
   // The settings of a proxy are not known to the cluster. Without tokens, the options that tasks declare are.
   const auto hide_secrets = [this](admin::RouteRow& row) {
     if (row.source == "settings" || hides_options_of_tasks_) row.hide_secrets();

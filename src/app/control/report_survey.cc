@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "admin/api_error.h"
 #include "announce/rule_codec.h"
 #include "app/control/rule_exchanges.h"
 #include "reactor/system.h"
@@ -26,7 +27,6 @@ constexpr int kEtcdMissesMax = 3;
 // Each QueryClient in a process needs its own lane, which is a range of query ids.
 constexpr std::uint8_t kReportsLane = 3;
 
-constexpr const char* kTooOldForReports = "its version of shoal is too old to be asked from outside; upgrade it";
 constexpr const char* kReportIsLate = "its answer was not complete in time; try again";
 
 admin::SidecarReport silence(std::string error) { return {{}, std::move(error), true}; }
@@ -70,8 +70,8 @@ void ReportSurvey::list_members() {
       fetch.result = own_.report_routes(request_.question, "the control socket");
     } else if (has_failed) {
       fetch.result = {{}, admin::kSidecarHasFailed, true, ErrorKind::kMemberFailed};
-    } else if (!knows_rules(member)) {
-      fetch.result = {{}, kTooOldForReports, false, ErrorKind::kTooOld};
+    } else if (!runs_shoal(member)) {
+      fetch.result = {{}, admin::kMemberTooOld, false, ErrorKind::kTooOld};
     }
   }
 }
@@ -148,11 +148,7 @@ void ReportSurvey::on_etcd_answers(const RuleStore::Replies& answers) {
 
 void ReportSurvey::take_part(Fetch& fetch, std::uint32_t offset, const std::optional<announce::ReportPart>& part) {
   if (fetch.result) return;
-  if (part && !part->is_report) {
-    fetch.result = {{}, kTooOldForReports, false, ErrorKind::kTooOld};
-    return;
-  }
-  const bool is_added = part && fetch.parts.add(offset, *part);
+  const bool is_added = part && part->is_report && fetch.parts.add(offset, *part);
   if (is_added && !fetch.parts.is_complete()) return;
   if (is_added) fetch.result = unpack_report(fetch.parts.text());
   if (!fetch.result) fetch.result = silence("its answer is incomplete or malformed; try again");

@@ -79,7 +79,7 @@ void RuleCopies::offer_next() {
     const auto done = [this, backend = entry.backend, change = entry.change](std::optional<Bytes> answer) {
       on_answer(backend, change, answer.has_value());
     };
-    for (const serf::Member* const task : sample_members(gossip_, MemberRole::kTask, kTasksMost, knows_rules)) {
+    for (const serf::Member* const task : sample_members(gossip_, MemberRole::kTask, kTasksMost, runs_shoal)) {
       if (client_.start({task->name.view(), task->endpoint(), announce::kRulesQuery, payload, kOfferWaits}, done)) {
         ++queries_;
       }

@@ -20,10 +20,6 @@ bool is_other_living(const GossipDriver& gossip, const serf::Member& member, std
          member.name.view() != gossip.name();
 }
 
-bool knows_rules(const serf::Member& member) {
-  return shoal_version(wire::tag_value(member.meta(), kShoalTag)) >= announce::kKnowsRules;
-}
-
 RuleExchanges::RuleExchanges(reactor::Loop& loop, GossipDriver& gossip, QueryClient& client,
                              const share::RuleBook& book, bool is_sidecar, Merge merge)
     : loop_(loop),
@@ -35,7 +31,7 @@ RuleExchanges::RuleExchanges(reactor::Loop& loop, GossipDriver& gossip, QueryCli
 
 void RuleExchanges::on_member(std::string_view name, const serf::Member* member) {
   if (name == gossip_.name()) return;
-  const bool is_peer = member != nullptr && is_other_living(gossip_, *member, "sidecar") && knows_rules(*member);
+  const bool is_peer = member != nullptr && is_other_living(gossip_, *member, "sidecar") && runs_shoal(*member);
   const std::string_view digest = is_peer ? wire::tag_value(member->meta(), share::kDigestTag) : "";
   if (is_peer && digest != share::kTakesNoRules) {
     sync_.on_sidecar(loop_.now(), name, digest);
@@ -69,7 +65,7 @@ std::string RuleExchanges::pick_task(Rng& rng) const {
   std::uint64_t seen = 0;
   for (const serf::Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
-    if (is_other_living(gossip_, member, "task") && knows_rules(member) && rng.one_in(++seen)) {
+    if (is_other_living(gossip_, member, "task") && runs_shoal(member) && rng.one_in(++seen)) {
       picked = member.name.view();
     }
   }

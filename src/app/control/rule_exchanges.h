@@ -15,7 +15,6 @@ namespace shoal::app {
 
 /// Returns true if `member` is alive, has the given role, and is not this node.
 [[nodiscard]] bool is_other_living(const GossipDriver& gossip, const serf::Member& member, std::string_view role);
-[[nodiscard]] bool knows_rules(const serf::Member& member);
 
 class RuleExchanges final : private share::RuleSync::Host {
  public:

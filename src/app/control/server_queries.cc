@@ -9,8 +9,6 @@
 namespace shoal::app {
 namespace {
 
-/// A sidecar supports the query `servers` if the version in its gossip tag `shoal` is at least this value.
-constexpr std::uint32_t kTellsServers = 2;
 /// These are the timeouts of a query's three attempts. The first exceeds ServersResponder::kConfirmMost, the time for
 /// which a sidecar may delay its response.
 constexpr std::array<Duration, 3> kPageWaits = {400ms, 600ms, 1s};
@@ -18,8 +16,6 @@ constexpr std::array<Duration, 3> kPageWaits = {400ms, 600ms, 1s};
 // wait 5 s for that task. Together the two waits must fit within the control socket's 12 s timeout.
 constexpr Duration kSurveyTimeout = 4s;
 constexpr std::size_t kReasonCut = 200;  // Long texts are cut to this size, so that a server fits in a page.
-/// Older sidecars do not report the age of their cached list, so assume half of ServersResponder::kShareFor.
-constexpr std::uint32_t kAgeAtOlderSidecarMs = 1500;
 // The age that a sidecar reports is capped, so that adding to a bogus value cannot overflow.
 constexpr std::uint32_t kAgeMostMs = 60000;
 constexpr const char* kSidecarSilent = "it does not answer";
@@ -98,10 +94,6 @@ admin::Server server_of(const announce::ServerNote& note) {
 }
 
 }  // namespace
-
-bool tells_servers(const serf::Member& sidecar) {
-  return shoal_version(wire::tag_value(sidecar.meta(), kShoalTag)) >= kTellsServers;
-}
 
 ServersResponder::ServersResponder(reactor::Loop& loop, GossipDriver& gossip, RoleView& view)
     : loop_(loop), gossip_(gossip), view_(view), timer_(loop, [this] { settle(); }) {
@@ -230,7 +222,7 @@ void ServersSurvey::on_page(Fetch& fetch, std::optional<Bytes> payload) {
   if (fetch.offset == 0) {
     fetch.list_id = page->list_id;
     fetch.list.doubt = page->doubt.view();
-    fetch.list.age_ms = std::min(page->list_id == 0 ? kAgeAtOlderSidecarMs : page->age_ms, kAgeMostMs);
+    fetch.list.age_ms = std::min(page->age_ms, kAgeMostMs);
     fetch.list.servers.clear();
   } else if (page->list_id != fetch.list_id) {
     // The sidecar has refreshed its list. Start over, because mixing pages of two lists could miss a server.

@@ -19,8 +19,7 @@
 
 namespace shoal::app {
 
-/// Returns false if this sidecar is too old for the query `servers`.
-[[nodiscard]] bool tells_servers(const serf::Member& sidecar);
+[[nodiscard]] inline bool tells_servers(const serf::Member& sidecar) { return runs_shoal(sidecar); }
 
 /// Responds to the query `servers`. This class runs in a sidecar.
 class ServersResponder {

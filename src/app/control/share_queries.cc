@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "admin/api_error.h"
 #include "app/control/rule_exchanges.h"
 #include "reactor/system.h"
 
@@ -88,10 +89,10 @@ void SharesSurvey::begin(const announce::SharesRequest& request, Done done) {
   for (const serf::Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
     if (!is_other_living(gossip_, member, "sidecar")) continue;
-    if (knows_rules(member)) {
+    if (runs_shoal(member)) {
       fetches_.push_back({std::string(member.name.view()), member.endpoint(), {}});
     } else {
-      fail(member.name.view(), "its version of shoal is too old for shares; upgrade it", ErrorKind::kTooOld);
+      fail(member.name.view(), admin::kMemberTooOld, ErrorKind::kTooOld);
     }
   }
   begin_fetches();

@@ -11,8 +11,6 @@
 namespace shoal::app {
 namespace {
 
-/// A task supports weight changes if the version in its gossip tag `shoal` is at least this value.
-constexpr std::uint32_t kTakesWeights = 3;
 /// These are the timeouts of a query's three attempts. Their sum, plus up to 4 s for resolving the task's name, must
 /// stay below the control socket's 12 s timeout.
 constexpr std::array<Duration, 3> kSteerWaits = {1s, 1s, 3s};
@@ -70,13 +68,7 @@ void SteerApi::steer_node(admin::ApiReply reply, std::string_view node, const an
   if (member->role() != MemberRole::kTask) {
     return reply.fail(409, "this member is not a task; `shoal members` shows the role of each");
   }
-  if (wire::tag_value(member->meta(), kShoalTag).empty()) {
-    return reply.fail(409, "this task's version of shoal cannot do this; use HAProxy's socket", ErrorKind::kTooOld);
-  }
-  if (wish.weight > 0 && shoal_version(wire::tag_value(member->meta(), kShoalTag)) < kTakesWeights) {
-    return reply.fail(409, "this task's shoal is too old to change its weight; restart it with --weight",
-                      ErrorKind::kTooOld);
-  }
+  if (!runs_shoal(*member)) return reply.fail(409, admin::kMemberTooOld, ErrorKind::kTooOld);
   if (member->name.view() == gossip_.node().name()) {
     const Result<void> done = steer_self_(wish);
     return done.ok() ? reply.done() : reply.fail(409, done.error().message, done.error().kind);

@@ -59,12 +59,9 @@ EtcdRuleStore::EtcdRuleStore(reactor::Loop& loop, const config::Config& config, 
 void EtcdRuleStore::ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) {
   etcd::Survey::Options options{std::string(kSharesQuestion).append(backend), std::nullopt};
   if (rule != nullptr) options.rule = *rule;
-  begin(std::move(options),
-        [this, name = std::string(backend), sets_rule = rule != nullptr, done = std::move(done)](const auto& found) {
-          Result result = shares_of(found, sets_rule);
-          if (result.error.empty()) awaited_.on_survey(loop_.now(), name, sets_rule, result.sidecars);
-          done(std::move(result));
-        });
+  begin(std::move(options), [this, sets_rule = rule != nullptr, done = std::move(done)](const auto& found) {
+    done(shares_of(found, sets_rule));
+  });
 }
 
 void EtcdRuleStore::ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) {
@@ -138,7 +135,7 @@ void EtcdRuleStore::list_haproxies(std::string dismissed, HaproxyStore::Done don
   const auto fail = [&done](std::string_view why) { done({{}, kNotAskedThroughEtcd + std::string(why)}, false); };
   if (lookups_.size() == kRoundsMax) return fail("too many commands at once; try again");
   if (config_.gossip.enabled && !link_.is_up() && !link_.trouble().empty()) return fail(link_.trouble());
-  Lookup& added = lookups_.emplace_back(Lookup{nullptr, std::move(done), awaited_.dismiss(dismissed)});
+  Lookup& added = lookups_.emplace_back(Lookup{nullptr, std::move(done)});
   added.lookup = std::make_unique<etcd::HaproxyLookup>(keys_, std::move(dismissed), link_.calls(), loop_.now());
   timer_.at(loop_.now());
 }
@@ -158,8 +155,7 @@ void EtcdRuleStore::settle_lookups() {
       const std::string name = plain_text(haproxy.sidecar);
       if (out.error.empty() && out.find(name) == nullptr) out.listed.push_back({name, haproxy.is_absent});
     }
-    if (out.error.empty()) awaited_.on_haproxies(out);
-    ended.done(std::move(out), found.has_dismissed || ended.was_awaited);
+    ended.done(std::move(out), found.has_dismissed);
   }
 }
 
@@ -190,8 +186,7 @@ RuleStore::Result EtcdRuleStore::shares_of(const etcd::Survey::Result& found, bo
     shares.name = plain_text(sidecar.name);
   }
   if (config_.gossip.enabled) return out;
-  out.notes.push_back("a sidecar is not listed if it is older, cut off from etcd, or may not write below " +
-                      keys_.base());
+  out.notes.push_back("a sidecar is not listed if it is cut off from etcd, or may not write below " + keys_.base());
   if (has_tag_without_task(out.sidecars)) {
     out.notes.emplace_back("a key in etcd has its task's tags only with etcd.value = \"json\"");
   }

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "app/control/share_service.h"
-#include "app/etcd/awaited_sidecars.h"
 #include "app/etcd/etcd_link.h"
 #include "base/rng.h"
 #include "config/config.h"
@@ -73,7 +72,6 @@ class EtcdRuleStore final : public RuleStore, public HaproxyStore {
   struct Lookup {
     std::unique_ptr<etcd::HaproxyLookup> lookup;
     HaproxyStore::Done done;
-    bool was_awaited = false;  // True if `awaited_` had the sidecar that this lookup dismisses.
   };
   void begin(etcd::Survey::Options options, Done done);
   void settle();
@@ -91,7 +89,6 @@ class EtcdRuleStore final : public RuleStore, public HaproxyStore {
   Rng rng_;
   std::vector<Round> rounds_;
   std::vector<Lookup> lookups_;
-  AwaitedSidecars awaited_;
   reactor::Timer timer_;
 };
 

@@ -88,7 +88,7 @@ class GossipListener {
 using gossip::check_tags;
 using gossip::encode_meta;
 using gossip::kShoalTag;
-using gossip::shoal_version;
+using gossip::runs_shoal;
 using gossip::Tags;
 using gossip::tags_of;
 

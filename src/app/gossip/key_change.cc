@@ -40,19 +40,14 @@ std::size_t KeyChange::followers() const {
 
 bool KeyChange::is_possible() const {
   if (trust_.guard().options().reports_only || runner_.node().keyring().empty()) return false;
-  const auto& peers = trust_.guard().roster().peers();
-  const bool has_older_peer = std::any_of(peers.begin(), peers.end(), [](const auto& row) {
-    return should_follow(row.second) && row.second.keys.digest == 0;
-  });
   // A member without a token may be a serf agent. After a revocation, it may just as well be the intruder.
-  return !has_older_peer && (has_revocations() || strangers().empty());
+  return has_revocations() || strangers().empty();
 }
 
 std::string KeyChange::warning_about_query() const {
-  if (!has_revocations()) return {};
-  const std::string_view cause = trust_.guard().options().reports_only ? "the proxy only reports who lacks a token"
-                                                                       : "some member runs an older shoal";
-  return std::string(cause) + ", so the key has gone through gossip, where the holder of a revoked token can read it";
+  if (!has_revocations() || !trust_.guard().options().reports_only) return {};
+  return "the proxy only reports who lacks a token, so the key has gone through gossip, where the holder of a revoked "
+         "token can read it";
 }
 
 void KeyChange::begin(serf::KeyOperation operation, Bytes key, KeyManager::Done done) {

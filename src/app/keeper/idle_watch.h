@@ -1,6 +1,5 @@
 // IdleWatch polls HAProxy while `shoal proxy` shuts down, and calls `on_idle` when the last request has finished (see
-// keeper/stop_report.h). If HAProxy cannot be queried, for example because an older shoal started it without a master
-// socket, `on_idle` is never called.
+// keeper/stop_report.h). If HAProxy cannot be queried, `on_idle` is never called.
 #pragma once
 
 #include <sys/types.h>

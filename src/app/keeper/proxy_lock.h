@@ -10,8 +10,7 @@
 
 namespace shoal::app {
 
-/// This signal makes shoal exit but leave its HAProxy running, so that the next shoal can adopt that HAProxy. Older
-/// releases have no handler and are killed by the signal, which has the same effect.
+/// This signal makes shoal exit but leave its HAProxy running, so that the next shoal can adopt that HAProxy.
 inline constexpr int kMakeWaySignal = SIGALRM;
 inline constexpr mode_t kLockFileMode = 0600;
 

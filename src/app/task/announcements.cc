@@ -41,10 +41,9 @@ Announcements::Announcements(reactor::Loop& loop, const config::Config& config, 
       lifelines_(loop, gossip, rng.fork()),
       timer_(loop, [this] { apply(set_.on_deadline(loop_.now())); }) {}
 
-void Announcements::on_sidecar(std::string_view name, const Endpoint& where, MemberStatus status,
-                               std::uint32_t version) {
+void Announcements::on_sidecar(std::string_view name, const Endpoint& where, MemberStatus status, bool is_shoal) {
   if (!is_here(status)) lifelines_.withdraw(name);
-  apply(set_.on_sidecar(loop_.now(), name, where, status, version));
+  apply(set_.on_sidecar(loop_.now(), name, where, status, is_shoal));
 }
 
 void Announcements::set_routes(std::size_t backend, const route::Declaration& routes, bool is_on_trial) {

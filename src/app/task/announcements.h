@@ -26,7 +26,7 @@ class Announcements {
   /// `gossip` does not have to be started yet.
   Announcements(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, Rng rng);
 
-  void on_sidecar(std::string_view name, const Endpoint& where, MemberStatus status, std::uint32_t version);
+  void on_sidecar(std::string_view name, const Endpoint& where, MemberStatus status, bool is_shoal);
   /// Makes each later announcement include its backend's traffic-splitting rule. `rules` must stay valid while this
   /// object is in use.
   void carry(const share::RuleBook& rules) { rules_ = &rules; }

@@ -108,9 +108,6 @@ void RouteChange::on_reports(const admin::ClusterReport& reports) {
 }
 
 std::string RouteChange::obstacle_in(const admin::SidecarReport& report) const {
-  if (report.error_kind == ErrorKind::kTooOld) {
-    return "its shoal is too old to change the routes of a running task; update it, or restart the task";
-  }
   if (!report.error.empty()) return report.error;
   if (!report.proposal) {
     const bool is_protected = unasked_.back().routes.is_protected();

@@ -66,9 +66,9 @@ void SidecarPoll::poll_members() {
     if (member.status != serf::Status::kAlive || member.role() != MemberRole::kSidecar) continue;
     Source* const source = source_of(std::string(member.name.view()));
     if (source == nullptr) continue;
-    source->is_too_old = !tells_servers(member);
+    source->is_foreign = !runs_shoal(member);
     source->is_member = true;
-    if (source->is_too_old || now < source->turn.next_at || queries_pending_ == kPollQueriesMax) continue;
+    if (source->is_foreign || now < source->turn.next_at || queries_pending_ == kPollQueriesMax) continue;
     if (source->survey == nullptr) source->survey = std::make_unique<ServersSurvey>(task_.loop, cluster_.queries);
     source->turn.next_at = kNever;
     ++queries_pending_;
@@ -86,7 +86,7 @@ void SidecarPoll::poll_etcd(bool asks_silent) {
   if (task_.etcd.sidecars() == nullptr || now < turn.next_at) return;
   std::vector<std::string> skipped;
   for (const auto& [name, source] : sources_) {
-    if ((source.is_member && !source.is_too_old) || source.has_failed != asks_silent) skipped.push_back(name);
+    if ((source.is_member && !source.is_foreign) || source.has_failed != asks_silent) skipped.push_back(name);
   }
   if (asks_silent && skipped.size() == sources_.size()) return;
   turn.next_at = kNever;
@@ -140,7 +140,7 @@ std::vector<std::string> SidecarPoll::awaited() const {
   for (const admin::ListedHaproxy& haproxy : haproxies_.listed) {
     const auto found = sources_.find(haproxy.sidecar);
     const bool is_member = found != sources_.end() && found->second.is_member;
-    const bool cannot_be_asked = is_member ? found->second.is_too_old : is_etcd_forbidden_;
+    const bool cannot_be_asked = is_member ? found->second.is_foreign : is_etcd_forbidden_;
     if (haproxy.is_absent || !cannot_be_asked) names.push_back(haproxy.sidecar);
   }
   return names;

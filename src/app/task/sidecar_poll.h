@@ -57,8 +57,8 @@ class SidecarPoll {
   struct Source {
     std::unique_ptr<ServersSurvey> survey;  // This is null until gossip has reached the sidecar.
     Turn turn;
-    bool is_member = false;  // True if gossip shows the sidecar as alive.
-    bool is_too_old = false;
+    bool is_member = false;   // True if gossip shows the sidecar as alive.
+    bool is_foreign = false;  // True if that member is not shoal, and so cannot be asked for its servers.
     bool has_failed = false;  // True if the last query got no response.
     Instant asked_at{};       // The query for `list` was sent at this time.
     Instant heard_at{};

@@ -321,7 +321,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         limits_.on_renewal_request(loop_.now());
         return reload_.request({.renews = config_.worker.on_hup == config::OnHup::kRenew,
                                 .done = [this](const TaskReload::Result& result) {
- if (result.refusal.empty()) pass_sighup_on(); }});
+                                  if (result.refusal.empty()) pass_sighup_on();
+                                }});
       default: return forward(signal);
     }
   }
@@ -737,8 +738,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (name == gossip_.node().name() || (!reaped && decode_role(role) != MemberRole::kSidecar)) return;
     const MemberStatus status = gossip::member_status(kind, member);
     const Endpoint where = reaped ? Endpoint{} : member->endpoint();
-    announcements_.on_sidecar(name, where, status,
-                              reaped ? 0 : shoal_version(wire::tag_value(member->meta(), kShoalTag)));
+    announcements_.on_sidecar(name, where, status, !reaped && runs_shoal(*member));
   }
 
   void on_query(std::uint64_t ref, const serf::QueryEvent& query) override {
@@ -794,8 +794,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   task::SupervisorOutbox supervisor_out_;
   Ring<task::SupervisorEffect> effects_{2 * task::SupervisorOutbox::kEffectsMax};
   reactor::Timer supervisor_timer_;
-  const TaskParts parts_{loop_, config_, log_, *workers_, services_, announcements_, etcd_, supervisor_,
-                         control_.haproxies()};
+  const TaskParts parts_{loop_,          config_, log_,        *workers_,           services_,
+                         announcements_, etcd_,   supervisor_, control_.haproxies()};
   PortCloser closer_{parts_};
   TaskStatements statements_{parts_};
   TaskDrain drain_{parts_};

@@ -27,8 +27,8 @@ bool TaskDeparture::may_return() {
   using Phase = task::Drain::Phase;
   if (task_.supervisor.drain_phase() != (is_stop_ ? Phase::kDepart : Phase::kWithdraw)) return false;
   if (!is_stop_) return true;
-  // A stopping task returns to rotation only if a sidecar reports that the backend has no other server. can_move()
-  // serves as a version check here: sidecars too old to support port changes do not send that report either.
+  // A stopping task returns to rotation only if a sidecar reports that the backend has no other server. A sidecar
+  // that is not shoal sends no such report, and makes can_move() false.
   const bool is_told = task_.announcements.sidecars_here() > 0 ? task_.announcements.can_move() : task_.etcd.is_on();
   return is_told && !is_held_out_ && drain_.look().has_connection;
 }

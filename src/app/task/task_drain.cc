@@ -78,7 +78,7 @@ std::optional<Drain::Outcome> TaskDrain::poll() {
                                                  .sidecar_awaited = awaits_sidecar,
                                                  .sidecar_silent = announcements_.in_flight().sidecars_silent > 0,
                                                  .sidecar_lost = history.has_lost(),
-                                                 .sidecar_unsure = history.is_unsure(loop_.now()),
+                                                 .sidecar_unsure = history.is_unsure(),
                                                  .uses_etcd = etcd_.is_on(),
                                                  .etcd_says_draining = etcd_.is_json(),
                                                  .etcd_aside = etcd_.is_aside(),
@@ -101,7 +101,7 @@ void TaskDrain::check_ports() {
     }
   }
   const bool waits_for_close = criteria_.from_others == Evidence::kOpen && traffic.requests > 0;
-  if (waits_for_close && announcements_.history().is_unsure(now) && !std::exchange(doubt_logged_, true)) {
+  if (waits_for_close && announcements_.history().is_unsure() && !std::exchange(doubt_logged_, true)) {
     log_.info("a sidecar cannot ask an old HAProxy process; the drain waits until all connections are closed",
               {{"connections", traffic.requests}});
   }
@@ -112,8 +112,7 @@ Drain::Traffic TaskDrain::count(const Drain::Criteria& criteria, Connections* op
   const reactor::WorkerSockets of_successor(successor_);
   const auto evidence_of = [&](const reactor::TcpConnection& connection) -> std::optional<Evidence> {
     if (of_successor.holds(connection.inode) == reactor::Holds::kYes) return std::nullopt;
-    return announcements_.history().covers(loop_.now(), connection.peer) ? criteria.from_live_sidecars
-                                                                         : criteria.from_others;
+    return announcements_.history().covers(connection.peer) ? criteria.from_live_sidecars : criteria.from_others;
   };
   Drain::Traffic traffic;
   for (WorkerRequests& port : ports_) port.count(loop_.now(), criteria.from_others, evidence_of, traffic, open);
@@ -148,8 +147,7 @@ std::uint64_t TaskDrain::on_cut_short() {
   // If a sidecar is gone or unresponsive, estimate the requests from each connection's TCP activity. That sidecar has
   // reported no count, and counting all open connections would include its HAProxy's idle ones.
   const bool is_uncounted = reported.sidecars_silent > 0 || announcements_.history().has_lost();
-  if (is_uncounted && !announcements_.history().is_unsure(loop_.now()))
-    criteria = {Evidence::kLikely, Evidence::kLikely};
+  if (is_uncounted && !announcements_.history().is_unsure()) criteria = {Evidence::kLikely, Evidence::kLikely};
   const std::uint64_t requests = std::max(reported.requests, count(criteria).requests);
   ++drains_cut_;
   requests_cut_ += requests;

@@ -136,7 +136,7 @@ bool TaskRenewal::is_former_port_idle(announce::MoveStage stage) {
   // Without reliable request counts from the sidecars, treat every open connection as busy, because it may be a
   // WebSocket that is quiet for the moment.
   const bool is_counted = task_.announcements.sidecars_here() > 0 && !task_.etcd.is_on() && !history.has_lost() &&
-                          !history.is_unsure(now) && task_.supervisor.is_serving();
+                          !history.is_unsure() && task_.supervisor.is_serving();
   if (!task_.supervisor.is_former_retiring() || stage != announce::MoveStage::kDone ||
       drain_.count_former(is_counted ? task::Evidence::kClear : task::Evidence::kOpen) > 0) {
     former_busy_at_ = now;

@@ -245,8 +245,7 @@ std::string ConfigTemplate::server_line(const FileServer& server, std::uint32_t 
   std::string line = marker.indent + "server ";
   line.append(server.name.view()).append(" ").append(to_text(server.address).view());
   const std::string id_words = " id " + std::to_string(id), weight_words = " weight " + std::to_string(server.weight);
-  // An older shoal copies the servers that it finds into its own file, where they would lack their protection or TLS.
-  // It does not recognize a line with the weight first.
+  // The weight comes first if the server has a protection or TLS, so that a reader which knows neither skips the line.
   line += server.speaks_tls || server.is_protected ? weight_words + id_words : id_words + weight_words;
   if (server.is_disabled) line += " disabled";
   if (server.speaks_http2) line += " proto h2";

@@ -6,9 +6,9 @@
 
 #include "base/hash.h"
 #include "base/words.h"
-#include "haproxy/runtime/failure_table.h"
 #include "haproxy/backup_name.h"
 #include "haproxy/cookie_key.h"
+#include "haproxy/runtime/failure_table.h"
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {
@@ -408,7 +408,7 @@ Outcome judge(CommandKind kind, std::string_view reply) {
     case CommandKind::kShowInfo: return parse_info(reply) ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kGetHold: return text.find("type=sint") != text.npos ? Outcome::kDone : Outcome::kRefused;
     case CommandKind::kShowSessions:
-    case CommandKind::kShowFailures:  // A HAProxy that an older shoal has started lacks the table.
+    case CommandKind::kShowFailures:
     case CommandKind::kUnlockVariables: return Outcome::kDone;
     case CommandKind::kSetVariable: return text.empty() ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kShowQueues: return CountReader(reply).is_table() ? Outcome::kDone : judge_refusal(text);

@@ -4,14 +4,14 @@
 //   {"version": 1, "written_ms": 1700000000000, "servers": [{"node": "web-1", "pool": "web", "start_id": "5",
 //     "addr": "10.0.0.7", "port": 8080, "weight": 100, "gossip_port": 7947, "worker": "child"}]}
 //
-// A backend beside its task's first one has "further": true, which an older sidecar passes over.
-// So it does "rules": [{"backend": "web", "version": 1700000000000, "rule": "version=v2 5%"}] and "tags": {"web-1":
+// A backend beside its task's first one has "further": true.
+// There may be "rules": [{"backend": "web", "version": 1700000000000, "rule": "version=v2 5%"}] and "tags": {"web-1":
 // {"version": "v2"}}, which stand before the servers, so that a damaged file has no server without them.
 // A rule may have a "memory" (share/rule_memory.h). A rule from the settings is saved for its memory alone, and has the
 // version 0, which no book takes.
-// A backup has "backup_weight" for "weight", so that an older sidecar leaves it out.
-// A server with "protected": true or "tls": true has "guarded_weight" for the same reason, and "backup": true if it is
-// a backup too.
+// A backup has "backup_weight" for "weight".
+// A server with "protected": true or "tls": true has "guarded_weight" for "weight", and "backup": true if it is a
+// backup too.
 // A task with a token has "token", which is the token's id as a number.
 // "tenures" lists the ports that services with tokens keep (tenures.h). Its hashes are decimal strings.
 // Nothing in it is believed unseen: each place is connected to before HAProxy hears of it (haproxy.verify), and each

@@ -70,10 +70,9 @@ admin::SidecarRow sidecar_row(Instant now, const SidecarAnswer& sidecar) {
 std::string why_not_in_backend(const announce::AnnouncerSet& sidecars, const Announcer& announcer, Instant since) {
   if (!announcer.is_ready() && sidecars.backends().front().announcer->is_ready())
     return "the worker is not accepting connections on this service, or is unhealthy";
-  // Sidecars of older shoal versions are told only about a task's first backend. The caller has checked that sidecars
-  // exist, so if this backend has none, all of them must be old.
-  if (announcer.sidecars_here() == 0)
-    return "the sidecars are too old for a task with several backends; update the sidecars";
+  // A sidecar that is not shoal is told only about a task's first backend. The caller has checked that sidecars exist,
+  // so if this backend has none, none of them is shoal.
+  if (announcer.sidecars_here() == 0) return "the sidecars are not shoal, and take one backend per task; replace them";
   std::string why;
   Urgency worst = Urgency::kSidecarGone;
   announcer.each_sidecar([&](const SidecarAnswer& sidecar) {

@@ -120,8 +120,8 @@ class Simulation {
   }
 
   void on_sidecar(std::size_t host, MemberStatus status) {
-    const std::uint32_t version = world_.proxies()[host].source == Source::kSidecar ? 2 : 0;
-    send(announcer_.on_sidecar(now(), std::to_string(host), world_.endpoint_of(host), status, version));
+    const bool is_shoal = world_.proxies()[host].source == Source::kSidecar;
+    send(announcer_.on_sidecar(now(), std::to_string(host), world_.endpoint_of(host), status, is_shoal));
   }
 
   [[nodiscard]] bool is_watched(std::uint32_t generation) const {
@@ -203,7 +203,7 @@ class Simulation {
       if (task::is_waiting(it)) connection.seen_waiting = now();
       if (connection.generation == supervisor_.successor()) continue;
       const IpAddress peer = world_.endpoint_of(world_.proxies()[connection.proxy].host).addr;
-      const bool is_covered = announcer_.history().covers(now(), peer) || plant_ == Plant::kTrustsEveryPeer;
+      const bool is_covered = announcer_.history().covers(peer) || plant_ == Plant::kTrustsEveryPeer;
       Evidence evidence = is_covered ? criteria.from_live_sidecars : criteria.from_others;
       if (plant_ == Plant::kCountsIdleConnections) evidence = Evidence::kOpen;
       if (!task::counts_as_request(it, evidence)) continue;
@@ -288,7 +288,7 @@ class Simulation {
     const bool no_etcd = !scenario_.has_etcd;
     Drain::Witnesses it;
     it.sidecar_lost = announcer_.history().has_lost() && plant_ != Plant::kForgetsDeadSidecars;
-    it.sidecar_unsure = announcer_.history().is_unsure(now()) && plant_ != Plant::kTrustsRestartedSidecar;
+    it.sidecar_unsure = announcer_.history().is_unsure() && plant_ != Plant::kTrustsRestartedSidecar;
     it.sidecars_aside = announcer_.is_accepted_everywhere() && !(it.sidecar_lost && announcer_.sidecars_here() == 0);
     it.sidecar_awaited = announcer_.drain() == announce::Announcer::Drain::kWaiting;
     it.sidecar_silent = announcer_.in_flight().sidecars_silent > 0;

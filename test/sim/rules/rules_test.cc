@@ -90,14 +90,14 @@ std::string converge(std::uint64_t seed, Plant plant) {
 }
 
 /// Checks that a traffic-splitting rule survives when the sidecar is replaced repeatedly. A new sidecar normally learns
-/// the rule from the tasks. If the tasks run an older shoal without support for rules, the rule must come from the
+/// the rule from the tasks. If the tasks are of the Go prototype, which knows no rules, the rule must come from the
 /// previous sidecar. Returns an error message, or an empty string on success.
 std::string replace_sidecars(std::uint64_t seed, Plant plant) {
   World world(seed, plant);
   Rng& rng = world.rng;
-  const bool are_released = rng.one_in(2);
+  const bool are_prototypes = rng.one_in(2);
   Member* sidecar = &world.start(true);
-  Member* task = &world.start(false, are_released);
+  Member* task = &world.start(false, are_prototypes);
   world.run_for(2s);
   const share::VersionedRule rule = world.command(*sidecar, "web", "version=v2 0%");
   std::size_t enabled = 0;
@@ -105,7 +105,7 @@ std::string replace_sidecars(std::uint64_t seed, Plant plant) {
   world.on_enable = [&](const Member& at) { ++(at.book.find("web") != nullptr ? enabled : without_rule); };
   for (int round = 0; round < 5; ++round) {
     world.run_for(5s);
-    if (are_released) {
+    if (are_prototypes) {
       Member& last = *std::exchange(sidecar, &world.start(true));
       world.run_for(3s);
       world.kill(last);

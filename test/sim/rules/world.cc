@@ -28,7 +28,7 @@ std::string Member::pick_task(Rng& rng) const {
   std::string picked;
   std::uint64_t seen = 0;
   for (const auto& [node, sidecar] : sees) {
-    if (!sidecar && !world_.find(node).is_released && rng.one_in(++seen)) picked = node;
+    if (!sidecar && !world_.find(node).is_prototype && rng.one_in(++seen)) picked = node;
   }
   return picked;
 }
@@ -41,10 +41,10 @@ std::vector<Member*> World::living() const {
   return out;
 }
 
-Member& World::start(bool is_sidecar, bool is_released) {
+Member& World::start(bool is_sidecar, bool is_prototype) {
   members_.push_back(std::make_unique<Member>(*this, std::to_string(members_.size()), is_sidecar, rng.fork()));
   Member& member = *members_.back();
-  member.is_released = is_released;
+  member.is_prototype = is_prototype;
   // On joining the cluster, a member learns of the reachable members without the gossip delay.
   for (const auto& other : members_) tell(member, *other);
   gossip(member, {});
@@ -71,7 +71,7 @@ void World::tell(Member& to, Member& of) {
   const bool is_there = reaches(of, to);
   const bool is_new = is_there && to.sees.emplace(of.name, of.is_sidecar).second;
   if (!is_there && to.sees.erase(of.name) == 0) return;
-  if (to.is_released) return;
+  if (to.is_prototype) return;
   if (is_there && of.is_sidecar) {
     to.sync.on_sidecar(now_, of.name, of.tag);
   } else {

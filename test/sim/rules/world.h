@@ -33,8 +33,8 @@ class Member final : private share::RuleSync::Host {
   const std::string name;
   const bool is_sidecar;
   bool is_alive = true;
-  bool is_released = false;  // True if the task runs an older release of shoal that does not support rules.
-  int side = 0;              // The member is on this side of a network partition.
+  bool is_prototype = false;  // True if the task is of shoal's Go prototype, which knows no rules.
+  int side = 0;               // The member is on this side of a network partition.
   std::int64_t clock_ms = 0;
   share::RuleBook book;
   share::RuleSync sync;
@@ -71,7 +71,7 @@ class World {
   std::size_t requests = 0;
   std::size_t most_open = 0;  // Records the highest number of requests that any one member had outstanding.
 
-  Member& start(bool is_sidecar, bool is_released = false);
+  Member& start(bool is_sidecar, bool is_prototype = false);
   void kill(Member& member);
   /// Splits the members randomly into two sides if `is_cut` is true, and heals the partition otherwise.
   void partition(bool is_cut);

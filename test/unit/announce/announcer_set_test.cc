@@ -51,8 +51,8 @@ struct Task {
     return out;
   }
 
-  Lines sidecar(const std::string& name, std::uint32_t version = 2, MemberStatus status = MemberStatus::kAlive) {
-    return lines(set.on_sidecar(now, name, {IpAddress::v4(10, 0, 0, 1), 7946}, status, version));
+  Lines sidecar(const std::string& name, bool is_shoal = true, MemberStatus status = MemberStatus::kAlive) {
+    return lines(set.on_sidecar(now, name, {IpAddress::v4(10, 0, 0, 1), 7946}, status, is_shoal));
   }
   Lines ready(std::size_t service) { return lines(set.set_ready(now, service, service == 0 ? 80 : 81, 100)); }
   Lines depart(bool returns) { return lines(set.depart(now, 30s, returns)); }
@@ -106,13 +106,13 @@ TEST_CASE_FIXTURE(Task, "a service is announced and withdrawn in its own backend
   CHECK(lines(set.set_unready(now, std::nullopt)) == Lines{"unready a web", "unready a mobile", "unready a admin"});
 }
 
-TEST_CASE_FIXTURE(Task, "an old sidecar hears of the primary backend only, also after a downgrade") {
+TEST_CASE_FIXTURE(Task,
+                  "a sidecar that is not shoal hears of the primary backend only, also if it replaces one that is") {
   ready(0);
-  CHECK(sidecar("go", 0) == Lines{"ready go web 80 100"});
-  CHECK(sidecar("old", 1) == Lines{"ready old web 80 100"});
-  CHECK(sidecar("a", 2) == Lines{"ready a web 80 100", "ready a mobile 80 100"});
-  sidecar("a", 1);
-  CHECK(set.sidecars_here() == 3);
+  CHECK(sidecar("go", false) == Lines{"ready go web 80 100"});
+  CHECK(sidecar("a", true) == Lines{"ready a web 80 100", "ready a mobile 80 100"});
+  sidecar("a", false);
+  CHECK(set.sidecars_here() == 2);
   CHECK(set.backends()[1].announcer->sidecars_here() == 0);
 }
 
@@ -177,14 +177,14 @@ TEST_CASE_FIXTURE(Task, "a refusal as the first answer does not make the task di
   answer.accepted = true;
   answer.watch = {.id = 5, .processes = 77};
   respond("web", answer);
-  CHECK_FALSE(set.history().is_unsure(now));
+  CHECK_FALSE(set.history().is_unsure());
 
   // A refusal that does name other HAProxy processes counts like any answer.
   now += 1ms;
   ready(1);
   refusal.watch = {.id = 6, .processes = 78};
   respond("admin", refusal);
-  CHECK(set.history().is_unsure(now));
+  CHECK(set.history().is_unsure());
 }
 
 TEST_CASE_FIXTURE(Task, "the drain ends with the last backend, and is reported once") {
@@ -235,7 +235,7 @@ TEST_CASE_FIXTURE(Task, "a backend that stays withdrawn does not hold up later r
 }
 
 TEST_CASE_FIXTURE(Task, "the drain is unconfirmed if that of one backend is") {
-  sidecar("go", 0);
+  sidecar("go", false);
   ready(0);
   depart(false);
   run_for(5s);
@@ -246,7 +246,7 @@ TEST_CASE_FIXTURE(Task, "the drain does not end while one backend has lost its s
   serve();
   depart(false);
   report_in_flight("web", 0);
-  sidecar("a", 2, MemberStatus::kLeft);
+  sidecar("a", true, MemberStatus::kLeft);
   CHECK(set.drain() == Drain::kUnreachable);
   CHECK_FALSE(set.take_drained().has_value());
 }

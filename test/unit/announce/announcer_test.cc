@@ -890,7 +890,6 @@ TEST_CASE("a new port is followed until the old one has no request, and the firs
 TEST_CASE("a move waits briefly for a sidecar that has gone, and does not end while none is left") {
   Trace t;
   serve(t, 2);
-  CHECK(!t.announcer.can_move());  // Their answers have no stage.
   t.sidecar("a", MemberStatus::kFailed);
   t.ready(web(8081));
   t.answer(t.take_one(), yes());
@@ -916,26 +915,20 @@ TEST_CASE("a task takes back its wish for a longer hold with a newer departure")
   CHECK((planned.holds_requests && !failed.holds_requests && planned.generation < failed.generation));
 }
 
-TEST_CASE("A protected task tells its port to no sidecar but shoal, and explains an older one's refusal") {
+TEST_CASE("A protected task tells its port to no sidecar but shoal") {
   Trace t({.start_id = kStart, .role = {.has_routes = true, .is_protected = true}});
   t.sidecar("go", MemberStatus::kAlive, false);
-  t.sidecar("old", MemberStatus::kAlive, true, 2);
+  t.sidecar("own", MemberStatus::kAlive, true, 2);
   t.announcer.set_ready(t.now, web(), t.out);
   t.drain();
-  const Sent only = t.take_one();
-  CHECK(only.sidecar == "old");
+  CHECK(t.take_one().sidecar == "own");
   CHECK(t.take().starts_with("refused go: the sidecar is not shoal, and would ignore the route options"));
 
   std::array<std::uint8_t, kPayloadBytesMax> memory;
-  const Bytes refusal = encode(no(Reason::kRetry, "the sidecar is too old to know the announced state"), memory);
-  t.announcer.on_response(t.now, only.token, "old", refusal, t.out);
-  t.drain();
-  CHECK(t.take().starts_with("refused old: the sidecar is too old for the route options auth and allow"));
-
   t.announcer.on_solicit(t.now, 1, "go", {}, t.out);
   t.drain();
   CHECK(t.solicited.empty());
-  t.announcer.on_solicit(t.now, 2, "old", encode(Solicitation{7}, memory), t.out);
+  t.announcer.on_solicit(t.now, 2, "own", encode(Solicitation{7}, memory), t.out);
   t.drain();
   CHECK(t.solicited.size() == 1);
 }

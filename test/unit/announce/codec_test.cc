@@ -168,20 +168,16 @@ TEST_CASE("the decoder recognises the reasons that released sidecars send withou
   struct Row {
     const char* text;
     bool by_operator;
-    bool is_state_unknown;
   };
-  for (const Row& row : {Row{"an operator took it out of rotation (drain)", true, false},
-                         Row{"an operator has put the server into drain", true, false},
-                         Row{"the sidecar is too old to know the announced state; update it", false, true},
-                         Row{"this state word is not known", false, true}, Row{"ask an operator first", false, false},
-                         Row{"", false, false}}) {
+  for (const Row& row : {Row{"an operator took it out of rotation (drain)", true},
+                         Row{"an operator has put the server into drain", true}, Row{"ask an operator first", false},
+                         Row{"", false}}) {
     std::array<std::uint8_t, kPayloadBytesMax> memory{};
     AnnounceAnswer announced;
     DepartAnswer departed;
     announced.reason_text = departed.reason_text = ReasonText(row.text);
     const AnnounceAnswer decoded = decode_announce_answer(encode(announced, memory)).value();
     CHECK(decoded.by_operator == row.by_operator);
-    CHECK(decoded.is_state_unknown == row.is_state_unknown);
     CHECK(decode_depart_answer(encode(departed, memory)).value().by_operator == row.by_operator);
   }
 }

@@ -23,7 +23,7 @@ std::string random_text(Rng& rng, std::size_t size) {
 
 }  // namespace
 
-TEST_CASE("An older sidecar takes a request for a report as one for shares, and its answer is no report") {
+TEST_CASE("Requests and answers for a report and for shares are told apart, although they share a query") {
   Memory memory{};
   const Bytes request = encode(ReportRequest{"findings", 7, 0}, memory);
   const SharesRequest understood = decode_shares_request(request).value_or(SharesRequest{});

@@ -5,8 +5,6 @@
 namespace shoal::announce::sidecar_history_test {
 namespace {
 
-constexpr Instant kNow{1h};
-
 Endpoint at(std::uint8_t host, std::uint16_t port = 7946) { return {IpAddress::v4(10, 0, 0, host), port}; }
 
 /// Returns a history in which the task has announced itself to sidecar "a" on host 1, which responded with {11, 101}.
@@ -26,11 +24,11 @@ TEST_CASE("a sidecar that was told of the task is lost from its end until it ret
   history.on_member("never told", at(2), false);
   history.on_answer(at(2), {12, 102});
   CHECK_FALSE(history.has_lost());
-  CHECK(history.covers(kNow, at(1).addr));
-  CHECK_FALSE(history.covers(kNow, at(2).addr));
+  CHECK(history.covers(at(1).addr));
+  CHECK_FALSE(history.covers(at(2).addr));
   history.on_member("a", {}, false);
   CHECK(history.has_lost());
-  CHECK_FALSE(history.covers(kNow, at(1).addr));
+  CHECK_FALSE(history.covers(at(1).addr));
   SUBCASE("under its name") { history.on_member("a", at(1), true); }
   SUBCASE("under another, whatever becomes of the first") {
     history.on_member("b", at(1), true);
@@ -41,7 +39,7 @@ TEST_CASE("a sidecar that was told of the task is lost from its end until it ret
     history.on_answer(at(1, 7947), {12, 101});
   }
   CHECK_FALSE(history.has_lost());
-  CHECK(history.covers(kNow, at(1).addr));
+  CHECK(history.covers(at(1).addr));
 }
 
 TEST_CASE("a sidecar elsewhere, or of another HAProxy, is no successor") {
@@ -52,46 +50,35 @@ TEST_CASE("a sidecar elsewhere, or of another HAProxy, is no successor") {
   history.on_announced_to("b", at(1, 7947));
   history.on_answer(at(1, 7947), {13, 103});
   CHECK(history.has_lost());
-  CHECK(history.covers(kNow, at(2).addr));
-  CHECK_FALSE(history.covers(kNow, at(1).addr));
+  CHECK(history.covers(at(2).addr));
+  CHECK_FALSE(history.covers(at(1).addr));
 }
 
 TEST_CASE("a new watch of another process leaves doubt until it is old") {
   SidecarHistory history = with_one();
   history.on_answer(at(1), {11, 102});  // HAProxy has reloaded, and the sidecar saw the reload.
-  CHECK_FALSE(history.is_unsure(kNow));
+  CHECK_FALSE(history.is_unsure());
   history.on_answer(at(1), {12, 0});  // The sidecar has restarted and is not yet connected to HAProxy.
-  CHECK(history.is_unsure(kNow));
+  CHECK(history.is_unsure());
   history.on_answer(at(1), {12, 102});
-  CHECK_FALSE(history.is_unsure(kNow));
+  CHECK_FALSE(history.is_unsure());
   history.on_answer(at(1), {13, 103});
   history.on_answer(at(1), {13, 104});
-  CHECK(history.is_unsure(kNow));
-  CHECK_FALSE(history.covers(kNow, at(1).addr));
+  CHECK(history.is_unsure());
+  CHECK_FALSE(history.covers(at(1).addr));
   history.on_answer(at(1), {0, 104});
-  CHECK_FALSE(history.is_unsure(kNow));
-}
-
-TEST_CASE("a sidecar without a watch leaves doubt for ten minutes after it has forgotten the task") {
-  SidecarHistory history = with_one();
-  history.on_forgotten_by(kNow, at(1));
-  CHECK_FALSE(history.is_unsure(kNow));
-  history.on_announced_to("old", at(2));
-  history.on_forgotten_by(kNow, at(2));
-  history.on_answer(at(2), {});
-  CHECK(history.is_unsure(kNow + 9min));
-  CHECK_FALSE(history.is_unsure(kNow + 10min));
+  CHECK_FALSE(history.is_unsure());
 }
 
 TEST_CASE("a full history forgets its oldest lost sidecar, and no live one") {
   SidecarHistory history = with_one(2);
   history.on_announced_to("b", at(2));
   history.on_announced_to("c", at(3));
-  CHECK_FALSE(history.covers(kNow, at(3).addr));
+  CHECK_FALSE(history.covers(at(3).addr));
   history.on_member("a", {}, false);
   history.on_announced_to("c", at(3));
-  CHECK(history.covers(kNow, at(2).addr));
-  CHECK(history.covers(kNow, at(3).addr));
+  CHECK(history.covers(at(2).addr));
+  CHECK(history.covers(at(3).addr));
   CHECK_FALSE(history.has_lost());
 }
 

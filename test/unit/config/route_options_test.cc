@@ -125,7 +125,7 @@ TEST_CASE("A body arrives unchanged from every place") {
       contains(declared("task.route = ['a.com', 'b.com']\ntask.route_option = 'respond=200'"), "a route of their own"));
 }
 
-TEST_CASE("A route's own strip_prefix is sent in the form that older proxies know, if that has the same effect") {
+TEST_CASE("A route's own strip_prefix is sent in the shorter form for all routes, if that has the same effect") {
   const std::string option = "\ntask.route_option = 'a.com/x strip_prefix=true'";
   CHECK(declared("task.route = ['a.com', 'a.com/x']" + option) == "a.com a.com/x | strip");
   CHECK(declared("task.route = ['a.com/y', 'a.com/x']" + option) == "a.com/y a.com/x | 2.require_strip=true");

@@ -12,12 +12,6 @@ namespace {
 using Names = std::vector<std::string_view>;
 using Pairs = std::vector<std::pair<std::string_view, std::string_view>>;
 
-TEST_CASE("any value of the tag shoal means at least version 1") {
-  CHECK(shoal_version("") == 0);
-  CHECK(shoal_version("12") == 12);
-  for (const char* odd : {"0", "3b", "-2", "99999999999"}) CHECK(shoal_version(odd) == 1);
-}
-
 TEST_CASE("tags are encoded whole or not at all") {
   std::array<std::uint8_t, 32> memory{};
   CHECK(wire::tag_value(encode_meta({{"zone", "a"}}, memory), "zone") == "a");

@@ -32,7 +32,7 @@ struct ReadyTask {
   /// Simulates a sidecar that joins the cluster and responds to the task's announcement. The sidecar accepts the task
   /// if `refusal` is empty.
   void hear(std::string_view sidecar, std::string_view refusal = {}) {
-    send(sidecars.on_sidecar(now, sidecar, {IpAddress::v4(10, 0, 0, ++hosts), 7946}, MemberStatus::kAlive, 2));
+    send(sidecars.on_sidecar(now, sidecar, {IpAddress::v4(10, 0, 0, ++hosts), 7946}, MemberStatus::kAlive, true));
     announce::AnnounceAnswer answer;
     answer.accepted = refusal.empty();
     if (!answer.accepted) answer.reason = announce::Reason::kFix;

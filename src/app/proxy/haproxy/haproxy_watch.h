@@ -32,7 +32,7 @@ class HaproxyWatch {
   [[nodiscard]] pid_t master() const { return master_; }
   /// Returns true if HAProxy runs, and cannot be asked anything because its runtime socket has been deleted.
   [[nodiscard]] bool lacks_socket() const;
-  /// Returns the proxy::lines_mark() of the serving process, which is empty if an older shoal has configured it.
+  /// Returns the proxy::lines_mark() of the serving process.
   /// Returns null, and asks HAProxy, if that is not known yet.
   [[nodiscard]] const std::string* loaded_mark();
 

@@ -45,7 +45,7 @@ Result<void> save_https_sources(const config::Config& config) {
 Result<void> check_https_stays(const config::Loaded& loaded, bool has_settings_file) {
   const config::Config& config = loaded.config;
   const proxy::Files files(config.proxy.dir);
-  // Older releases have not recorded their sources, but their template shows HTTPS and ACME too.
+  // A proxy.dir may lack the record of the sources, but its template shows HTTPS and ACME too.
   const std::string last_template = text_or_nothing(files.config_template);
   if (last_template.find("crt-list " + files.crt_list) == std::string::npos) return {};
   if (!config.proxy.https && loaded.is_given("proxy.https")) return {};

@@ -173,9 +173,8 @@ void LinesTrial::on_searched(const LinesChoice& choice) {
   }
   bool has_other_lines = mark_ != earlier_mark;
   if (!was_chosen) {
-    // A HAProxy without a mark stems from an older shoal, and is reloaded for that reason anyway.
     const std::string* const loaded = haproxy_.loaded_mark();
-    has_other_lines = loaded != nullptr && !loaded->empty() && *loaded != mark_;
+    has_other_lines = loaded != nullptr && *loaded != mark_;
   }
   on_chosen_(choice.lines && (has_other_lines || had_obstacle || (choice.fault.empty() && (is_asked || had_fault))));
 }

@@ -61,7 +61,7 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 [[nodiscard]] Result<std::size_t> load_routes(const config::Config& config, route::Router& router);
 void warn_of_damaged_routes(Log& log, const config::Config& config, std::size_t count);
 /// Returns the last value of proxy.lines (the user's custom HAProxy lines) with which HAProxy has served, or nullopt if
-/// no saved value can be read. Older releases saved a value as soon as it had passed `haproxy -c`.
+/// no saved value can be read. A saved value may have passed only `haproxy -c`, and never have served.
 [[nodiscard]] std::optional<proxy::Lines> last_good_lines(const proxy::Files& files);
 
 /// Describes a value of proxy.lines that has passed every check, and with which HAProxy has then failed.

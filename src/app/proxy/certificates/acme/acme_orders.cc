@@ -149,7 +149,7 @@ Result<certificates::OrderStep> AcmeOrders::begin_step(certificates::Holdings& h
   return certificates::OrderStep{};
 }
 
-/// Adds the certificates that the book lacks, because it was lost or an older shoal has ordered them.
+/// Adds the certificates that the book lacks, because it was lost or has no list of certificates.
 Result<void> AcmeOrders::record_origins(certificates::Holdings& holdings, certificates::OrderBook& book) const {
   std::vector<std::string> names;
   for (const auto& [name, stored] : holdings.stored) {
