@@ -42,12 +42,12 @@ Health with_blockers(Health ready, const Blockers& blockers) {
 
 Health sidecar_joined(const SidecarFacts& facts, const Blockers& blockers) {
   if (!facts.gossips) return {false, "gossip has not started yet"};
-  std::string reason(facts.is_joining ? kJoiningText : "");
+  std::string reason(facts.is_joining ? kJoiningText : facts.start_obstacle);
   for (const Blocker& blocker : blockers) {
     if (blocker.cause != kCauseJoin && blocker.cause != kCauseHaproxy) continue;
-    reason += (reason.empty() ? "" : "; ") + blocker.reason;
+    if (reason != blocker.reason) reason += (reason.empty() ? "" : "; ") + blocker.reason;
   }
-  return reason.empty() ? Health{true, "no seed rejects this sidecar, and every HAProxy is reachable"}
+  return reason.empty() ? Health{true, "this sidecar has joined its cluster, and every HAProxy is reachable"}
                         : Health{false, reason};
 }
 

@@ -54,8 +54,8 @@ Blocker& add_blocker(Blockers& out, std::string_view cause, std::string_view abo
 /// Returns `ready` with the blockers' reasons appended, skipping duplicates. The result becomes unhealthy if any
 /// blocker has `fails_ready` set.
 [[nodiscard]] Health with_blockers(Health ready, const Blockers& blockers);
-/// Returns the result of /joinedz, a health check for load balancers. The check fails only while the sidecar has not
-/// joined the cluster or a HAProxy is unreachable. Other blockers, such as an etcd outage, are ignored. They can affect
+/// Returns the result of /joinedz, a health check for load balancers. The check fails only while a new sidecar cannot
+/// serve yet, or a HAProxy is unreachable. Other blockers, such as a later etcd outage, are ignored. They can affect
 /// all proxies at once, and the load balancer would then drop every proxy although each still serves requests.
 [[nodiscard]] Health sidecar_joined(const SidecarFacts& facts, const Blockers& blockers);
 [[nodiscard]] Finding finding_of(const Blocker& blocker);

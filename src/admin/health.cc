@@ -143,6 +143,7 @@ Health sidecar_ready(const SidecarFacts& facts) {
     const std::string why(facts.etcd_trouble);
     return red("etcd has not been read since the sidecar started" + (why.empty() ? "" : ": " + why));
   }
+  if (!facts.start_obstacle.empty()) return red(std::string(facts.start_obstacle));
   if (facts.waits_for_file) return red("HAProxy has no server yet");
   return green("connected to " + proxies_text(static_cast<std::uint32_t>(facts.proxies.size())));
 }

@@ -131,6 +131,7 @@ struct SidecarFacts {
   std::span<const ProxyFacts> proxies;
   bool waits_for_file = false;  // A HAProxy has none of the servers that it is to get by the written file.
   bool is_joining = false;      // It has not found its cluster yet, nor that it is the first.
+  std::string_view start_obstacle{};  // This says why a new sidecar cannot serve yet, and is empty once it could.
 };
 
 /// No HAProxy for so long in a container that is to run one. Longer than the longest wait before it is started again.

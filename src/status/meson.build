@@ -29,6 +29,7 @@ status_sources = files(
   'sidecar/sidecar_log.cc',
   'sidecar/sidecar_metrics.cc',
   'sidecar/sidecar_summary.cc',
+  'sidecar/start_gate.cc',
   'sidecar/watched_backends.cc',
   'task/port_guesses.cc',
   'task/sidecar_answers.cc',

@@ -56,6 +56,7 @@ class GossipControl {
   [[nodiscard]] HaproxyDirectory& haproxies() { return haproxies_; }
   [[nodiscard]] ShareService& shares() { return shares_; }
   [[nodiscard]] QueryClient& queries() { return queries_; }
+  [[nodiscard]] ServersApi& servers_api() { return servers_api_; }
   [[nodiscard]] ServersResponder& servers_responder() { return servers_responder_; }
   [[nodiscard]] ReportResponder& report_responder() { return report_responder_; }
   [[nodiscard]] ReportSurvey& report_survey() { return maintenance_api_.survey(); }

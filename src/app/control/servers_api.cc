@@ -21,7 +21,9 @@ ServersApi::ServersApi(reactor::Loop& loop, const config::Config& config, Gossip
   api.handle("/v1/servers", [this](const admin::ApiRequest&, admin::ApiReply reply) {
     config_.role == config::Role::kTask ? ask_one_sidecar(reply) : list_own(reply);
   });
-  api.handle("/v1/survey", [this](const admin::ApiRequest&, admin::ApiReply reply) { survey(reply); });
+  api.handle("/v1/survey", [this](const admin::ApiRequest&, admin::ApiReply reply) {
+    survey([reply](const ServersSurvey::Lists& lists) { reply.json(admin::to_json(lists)); });
+  });
 }
 
 void ServersApi::ask_all_sidecars(ServersSurvey::Done done) { all_sidecars_.begin(sidecars_to_ask(), std::move(done)); }
@@ -71,20 +73,20 @@ void ServersApi::ask_one_sidecar(admin::ApiReply reply) {
   });
 }
 
-/// Holds the state of one /v1/survey request. Sidecars are queried through gossip and etcd in parallel. If this node is
+/// Holds the state of one survey. Sidecars are queried through gossip and etcd in parallel. If this node is
 /// a sidecar, it adds its own list after both have finished.
 struct ServersApi::SurveyRound {
-  admin::ApiReply reply;
+  OnSurvey done;
   int pending = 0;
   ServersSurvey::Lists lists;
   Instant aged_at{};  // Each list's `age_ms` was last updated at this time.
   admin::Haproxies haproxies{};
 };
 
-void ServersApi::survey(admin::ApiReply reply) {
+void ServersApi::survey(OnSurvey done) {
   const bool is_sidecar = config_.role == config::Role::kSidecar;
   RuleStore* const store = shares_.store();
-  const auto round = std::make_shared<SurveyRound>(SurveyRound{reply});
+  const auto round = std::make_shared<SurveyRound>(SurveyRound{std::move(done)});
   round->pending = 2 + (store != nullptr ? 1 : 0) + (is_sidecar ? 1 : 0);
   const auto add = [this, round, is_sidecar](const ServersSurvey::Lists& lists) {
     add_to_survey(*round, lists);
@@ -114,11 +116,11 @@ void ServersApi::add_to_survey(SurveyRound& round, const ServersSurvey::Lists& l
   const Duration passed = loop_.now() - std::exchange(round.aged_at, loop_.now());
   for (admin::SidecarServers& list : round.lists) list.age_ms += static_cast<std::uint32_t>(to_ms(passed));
   round.lists.insert(round.lists.end(), lists.begin(), lists.end());
-  if (--round.pending == 0) answer_survey(round.reply, std::move(round.lists), round.haproxies);
+  if (--round.pending == 0) answer_survey(round.done, std::move(round.lists), round.haproxies);
 }
 
-/// Sends the response, after adding an error entry for each live or absent sidecar that is missing from `lists`.
-void ServersApi::answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists, const admin::Haproxies& haproxies) {
+/// Calls `done`, after adding an error entry for each live or absent sidecar that is missing from `lists`.
+void ServersApi::answer_survey(const OnSurvey& done, ServersSurvey::Lists lists, const admin::Haproxies& haproxies) {
   const serf::Members& members = gossip_.members();
   for (const Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
@@ -138,7 +140,7 @@ void ServersApi::answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists
   if (!haproxies.error.empty() && std::none_of(lists.begin(), lists.end(), is_etcds)) {
     lists.push_back({"*", haproxies.error, {}, 0, {}});
   }
-  reply.json(admin::to_json(lists));
+  done(std::move(lists));
 }
 
 }  // namespace shoal::app

@@ -2,6 +2,7 @@
 // returns the lists of all sidecars. A sidecar is the shoal process beside HAProxy.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "admin/api_dispatcher.h"
@@ -22,6 +23,10 @@ class ServersApi {
   /// Collects the servers of the other sidecars that gossip reaches, up to ServersSurvey::kSidecarsMax sidecars.
   void ask_all_sidecars(ServersSurvey::Done done);
 
+  using OnSurvey = std::function<void(ServersSurvey::Lists)>;
+  /// Collects the list of every sidecar, by gossip and through etcd. A sidecar that gives none has an error instead.
+  void survey(OnSurvey done);
+
  private:
   struct SurveyRound;
 
@@ -29,9 +34,8 @@ class ServersApi {
   [[nodiscard]] std::vector<const serf::Member*> sidecars_to_ask() const;
   void list_own(admin::ApiReply reply);
   void ask_one_sidecar(admin::ApiReply reply);
-  void survey(admin::ApiReply reply);
   void add_to_survey(SurveyRound& round, const ServersSurvey::Lists& lists);
-  void answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists, const admin::Haproxies& haproxies);
+  void answer_survey(const OnSurvey& done, ServersSurvey::Lists lists, const admin::Haproxies& haproxies);
 
   reactor::Loop& loop_;
   const config::Config& config_;

@@ -36,6 +36,7 @@
 #include "app/sidecar/sidecar_options.h"
 #include "app/sidecar/sidecar_view.h"
 #include "app/sidecar/silence_monitor.h"
+#include "app/sidecar/start_gate_driver.h"
 #include "app/sidecar/token_follower.h"
 #include "base/stop_time.h"
 #include "config/exit_codes.h"
@@ -237,6 +238,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (etcd_ != nullptr) etcd_->start(*core_, control_, fate_.mark(), routing_.get());
     failures_ = std::make_unique<FailureNotifier>(loop_, gossip_, etcd_.get(), *core_,
                                               [this](std::string_view node, auto news) { tell_notice(node, news); });
+    start_gate_ = std::make_unique<StartGateDriver>(
+        loop_, config_, StartGateDriver::Sources{*core_, gossip_, etcd_.get(), config_writer_, control_.servers_api()});
+    view_.set_start_gate(start_gate_.get());
     pool_file_.follow(*core_);
     view_.set_state_file(&pool_file_);
     reload_reporter_.start(*core_, routing_.get());
@@ -551,6 +555,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     const auto reload = routing_ != nullptr ? routing_->reload_stage() : sidecar::OwnReload::kNone;
     sidecar_->follow_file(loop_.now(), {config_writer_.file_hash(), config_writer_.servers(), reload});
     configs_.poll();
+    if (!stop_.is_asked()) start_gate_->poll();
     if (!stop_.is_asked()) blocker_log_.update(loop_.now(), view_.blockers(), log_);
     blocker_timer_.at(stop_.is_asked() ? kNever : blocker_log_.next_deadline());
     reload_hints_.follow(*core_, [this](std::size_t proxy) { return streams_.sees_process(proxy); });
@@ -713,6 +718,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::HangUps lifelines_;
   std::unique_ptr<SilenceMonitor> silence_;    // From `start` on.
   std::unique_ptr<HangProbes> hangs_;          // From `start` on.
+  std::unique_ptr<StartGateDriver> start_gate_;  // From `start` on.
   std::unique_ptr<CookieSecret> cookie_secret_;
   std::unique_ptr<FailureNotifier> failures_;  // From `start` until the end of the stop.
   std::optional<std::uint64_t> revocations_seen_;

@@ -46,6 +46,7 @@ admin::SidecarFacts SidecarView::facts(const ProxyFacts& proxies, const admin::E
   admin::SidecarFacts out;
   out.gossips = core_ != nullptr;
   out.is_joining = !gate_.is_open() || (routing_ != nullptr && !routing_->has_caught_up());
+  if (start_gate_ != nullptr) out.start_obstacle = start_gate_->obstacle();
   out.stopping = stop_.is_asked();
   out.supervises = !config_.haproxy.command.empty();
   out.reconcile_interval = config_.haproxy.reconcile_interval;
@@ -61,6 +62,7 @@ admin::Blockers SidecarView::blockers() const {
   if (core_ == nullptr) return out;
   status::add_haproxy_blockers(*core_, config_.haproxy, out);
   gate_.add_blockers(out);
+  if (start_gate_ != nullptr) start_gate_->add_blocker(out);
   writer_.add_blockers(out);
   if (routing_ != nullptr) routing_->add_blockers(out);
   if (etcd_ != nullptr) etcd_->add_blocker(out);

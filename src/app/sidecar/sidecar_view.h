@@ -15,6 +15,7 @@
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
 #include "app/sidecar/sidecar_shares.h"
+#include "app/sidecar/start_gate_driver.h"
 #include "base/containers.h"
 #include "config/config.h"
 #include "gossip/join_gate.h"
@@ -52,6 +53,8 @@ class SidecarView final : public RoleView {
   void set_routing(Routing* routing) { routing_ = routing; }
   /// `trust` is null unless the sidecar checks tokens. It must outlive this object.
   void set_trust(const TrustDriver* trust) { trust_ = trust; }
+  /// Call this as soon as there is a core. `gate` must outlive this object's use.
+  void set_start_gate(const StartGateDriver* gate) { start_gate_ = gate; }
   /// `file` must outlive this object.
   void set_state_file(const PoolFile* file) { state_file_ = file; }
   /// Call this after each iteration of the event loop, once there is a core.
@@ -105,6 +108,7 @@ class SidecarView final : public RoleView {
   const TaskTags& tags_;
   const gossip::JoinGate& gate_;
   const TrustDriver* trust_ = nullptr;
+  const StartGateDriver* start_gate_ = nullptr;
   const PoolFile* state_file_ = nullptr;
   Routing* routing_ = nullptr;  // Null unless it keeps routes.
   const std::uint64_t start_id_ = reactor::entropy_u64();

@@ -11,6 +11,7 @@ unit_status_sources = files(
   'shares_test.cc',
   'sidecar_findings_test.cc',
   'sidecar_log_test.cc',
+  'start_gate_test.cc',
   'task_report_test.cc',
   'worker_advice_test.cc',
 )
