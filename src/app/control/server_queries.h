@@ -19,8 +19,6 @@
 
 namespace shoal::app {
 
-[[nodiscard]] inline bool tells_servers(const serf::Member& sidecar) { return runs_shoal(sidecar); }
-
 /// Responds to the query `servers`. This class runs in a sidecar.
 class ServersResponder {
  public:

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "admin/api_error.h"
+
 namespace shoal::app {
 
 ServersApi::ServersApi(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, QueryClient& queries,
@@ -43,7 +45,7 @@ std::vector<const serf::Member*> ServersApi::sidecars_to_ask() const {
     const serf::Member& member = gossip_.members()[gossip_.members().slots()[i]];
     const bool is_here = member.status == serf::Status::kAlive && member.role() == MemberRole::kSidecar;
     if (!is_here || member.name.view() == gossip_.node().name()) continue;
-    if (tells_servers(member)) out.push_back(&member);
+    if (runs_shoal(member)) out.push_back(&member);
   }
   return out;
 }
@@ -127,11 +129,10 @@ void ServersApi::answer_survey(const OnSurvey& done, ServersSurvey::Lists lists,
     if (member.status != serf::Status::kAlive || member.role() != MemberRole::kSidecar) continue;
     const auto is_its = [&member](const admin::SidecarServers& list) { return list.name == member.name.view(); };
     if (std::any_of(lists.begin(), lists.end(), is_its)) continue;
-    const bool is_old = !tells_servers(member);
     admin::SidecarServers& list = lists.emplace_back();
     list.name = member.name.view();
-    list.error = is_old ? "it is too old to list its servers"
-                        : "not queried: it has just joined, or there are more than 32 sidecars";
+    list.error = runs_shoal(member) ? "not queried: it has just joined, or there are more than 32 sidecars"
+                                    : admin::kMemberTooOld;
   }
   for (const std::string& name : haproxies.missing_from(lists)) {
     lists.push_back({name, admin::absence_text(name), {}, 0, {}, true});
