@@ -15,6 +15,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
+from rig import wait_until  # noqa: E402
 from rig.gossip.swarm import Swarm  # noqa: E402
 from rig.gossip.wire import SERF_QUERY, SERF_RESPONSE, USER, announce, pack  # noqa: E402
 
@@ -33,6 +34,7 @@ class Tasks(Swarm):
         self._answers = {}  # Maps a member to the encoded header and payload of its response to a solicit query.
         self._queries = {}  # Maps a member to its encoded query, split into the bytes before and after the query ID.
         self._due_at, self._times_pending, self._numbers = {}, {}, itertools.count(1 << 16)
+        self.solicited = set()  # These members have told the sidecar their state.
         super().__init__(sidecar_port, count)
         for m in self.members:
             self._prepare_answer(m, announce(0, self.pool, "unready", start_id=m.start_id, seq=m.seq))
@@ -43,6 +45,11 @@ class Tasks(Swarm):
 
         A real sidecar learns of a whole cluster in the same way after a restart."""
         self.push(self._all)
+
+    def wait_solicited(self):
+        """Waits until the sidecar has asked each task for its state, as it does while real tasks' workers start."""
+        wait_until(lambda: len(self.solicited) == len(self.members), 120, "the solicits", every=0.05)
+        time.sleep(0.1)  # Let the sidecar read the last responses.
 
     def _prepare_answer(self, m, payload):
         head = bytes([USER, SERF_RESPONSE, 0x84]) + pack("From") + pack(m.name) + pack("ID")
@@ -107,5 +114,6 @@ class Tasks(Swarm):
 
     def _answer_solicit(self, m, number, ltime, nonce, sidecar):
         head, payload = self._answers[m]
+        self.solicited.add(m)
         if m.word != "depart":
             self.udp.sendto(b"%b%b\xa5LTime%b\xa7Payload%b" % (head, number, ltime, pack(payload + nonce)), sidecar)

@@ -32,18 +32,10 @@ class KeylessToken(Token):
 
 
 class PlainTasks(Tasks):
-    """Simulates tasks without tokens. `solicited` has those that have told the sidecar that they are not ready yet."""
-
-    def __init__(self, sidecar_port, count):
-        self.solicited = set()
-        super().__init__(sidecar_port, count)
+    """Simulates tasks without tokens."""
 
     def _entry(self, m):
         return {**super()._entry(m), "Meta": TAGS}
-
-    def _answer_solicit(self, m, *query):
-        super()._answer_solicit(m, *query)
-        self.solicited.add(m)
 
 
 class TokenTasks(PlainTasks):
@@ -142,8 +134,7 @@ def storm(count, has_tokens):
         members = tasks.members
         at_start = cpu_ms(sidecar.pid)
         tasks.join()
-        wait_until(lambda: len(tasks.solicited) == count, 60, f"{count} tasks to be solicited", every=0.05)
-        time.sleep(0.1)  # Let the sidecar read the last responses.
+        tasks.wait_solicited()
         when_joined = cpu_ms(sidecar.pid)
         tasks.announce(members)
         tasks.wait_accepted(members, 120)

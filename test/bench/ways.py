@@ -166,6 +166,8 @@ class Shoal:
         if known or members:
             self.swarm = Tasks(self.proxy.port, known or members)
             self.swarm.join()
+            # A task that answered a solicit after it had become ready would enter rotation before the clock starts.
+            self.swarm.wait_solicited()
         if known:
             self.storm()
 
