@@ -14,6 +14,7 @@ namespace {
 /// A window of the longest commands for the session; one command at a time for the others.
 reactor::ClientStream::Options sizes_of(haproxy::Stream stream) {
   reactor::ClientStream::Options options;
+  options.write_buffer_bytes = haproxy::SessionOptions().window * haproxy::kLineBytesMax;
   if (stream == haproxy::Stream::kMain) return options;
   options.write_buffer_bytes = 8 * 1024;
   options.read_buffer_bytes = 16 * 1024;

@@ -52,7 +52,9 @@ struct SessionOptions {
   Duration calm_watch_interval = 1s;  // Both while nobody has touched the files that are watched,
   Duration calm_probe_interval = 10s;
   Duration touched_for = 60s;  // and from then on for as long as a process may need to start.
-  std::uint32_t window = 64;   // Commands on their way at once; HAProxy stops reading when nobody reads its answers.
+  // At most this many commands are unanswered at once. They must keep HAProxy busy for a whole turn of the sidecar's
+  // loop, which in a burst takes in 64 tasks that need four commands each.
+  std::uint32_t window = 512;
   std::uint32_t batch_commands_max = 4096;
   std::uint32_t reply_bytes_max = 4u << 20;  // 10,000 servers are 0.75 MB of `show servers state`.
   RetiredOptions retired;

@@ -1,8 +1,10 @@
 """A thousand tasks announce themselves at the same moment, and half of them go at the same moment."""
+import pathlib
 import time
 
 from rig import GRACE_SECONDS, Relay, Say, check, test, unexpected_lines, wait_until
 from rig.gossip.swarm import Swarm
+from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy
 
 TASKS, LEAVING = 1000, 500
 
@@ -81,3 +83,23 @@ def test_a_storm_of_announcements_and_leaves_loses_none_and_costs_each_command_o
     check(seen_by == [[b"show", b"fd"], [b"show", b"stat"]], f"among many servers a change is seen by one row: {lines}")
     check(not unexpected_lines(relay), f"what reached the socket: {unexpected_lines(relay)[:3]}")
     check(not swarm.unreadable, f"{swarm.unreadable[:3]}")
+
+
+@test(seconds=240)
+def test_a_storm_of_more_commands_than_haproxys_buffer_holds_keeps_the_connection_also_through_the_master(scene):
+    for name in ("worker", "master"):
+        haproxy = ReloadedHAProxy(scene, BY_MASTER[0], name=name)
+        config = pathlib.Path(haproxy.config)
+        config.write_text(config.read_text().replace("tune.bufsize 65536", "tune.bufsize 16384"))
+        socket_path = f"master@{haproxy.master_socket}" if name == "master" else None
+        proxy = scene.sidecar(haproxy.start(), f"of-{name}", socket_path)
+        proxy.log.wait_for(Say.HAPROXY_UP, 10)
+        mark = proxy.log.mark()
+        swarm = Swarm(proxy.port, TASKS)
+        swarm.join()
+        swarm.announce(swarm.members)
+        swarm.wait_accepted(swarm.members, 100)
+        check(in_rotation(haproxy) == TASKS, f"{name}: {in_rotation(haproxy)} servers are in rotation")
+        check("HAProxy is away" not in proxy.log.text(mark), f"{name}: the sidecar has lost its connection")
+        proxy.kill()
+        haproxy.kill()
