@@ -14,6 +14,8 @@ namespace {
 // A longer value is cut, so that one from outside cannot push the fields behind it out of the line.
 constexpr std::size_t kValueBytesMax = 1024;
 
+constexpr bool is_plain(char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }
+
 /// A line that is cut rather than grown, at whole fields and whole characters: a cut line is still a valid one.
 class Line {
  public:
@@ -73,7 +75,11 @@ class Line {
   /// As many whole characters as fit into `limit` bytes. How many bytes of `value` that was.
   std::size_t put_escaped(std::string_view value, bool is_quoted, std::size_t limit) {
     const std::size_t end = size_ + limit;
-    std::size_t taken = 0;
+    // Most values need no escape at all, and to decode each of their characters took 7% of a busy sidecar's time.
+    const std::string_view fitting = value.substr(0, limit);
+    auto taken = static_cast<std::size_t>(std::find_if_not(fitting.begin(), fitting.end(), is_plain) - fitting.begin());
+    if (taken > 0) put(value.substr(0, taken));
+    value.remove_prefix(taken);
     while (!value.empty()) {
       const Character c = take_character(value);
       FixedString<6> unit = c.is_safe ? FixedString<6>(c.bytes) : unicode_escape(c.is_utf8 ? c.code : 0xfffd);
