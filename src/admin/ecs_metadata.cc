@@ -63,9 +63,13 @@ Result<EcsTask> read_ecs_task(std::string_view answer) {
   const std::string_view rest = answer.substr(head_end + kHttpHeadEnd.size());
   const std::string body = head->is_chunked ? join_chunks(rest) : std::string(rest);
   EcsTask task;
+  std::string arn;
   JsonReader reader(body);
   const bool is_whole = reader.object([&](std::string_view key) {
-    std::string* const field = key == "AvailabilityZone" ? &task.zone : key == "Revision" ? &task.revision : nullptr;
+    std::string* const field = key == "AvailabilityZone" ? &task.zone
+                               : key == "Revision"       ? &task.revision
+                               : key == "TaskARN"        ? &arn
+                                                         : nullptr;
     if (field == nullptr) return static_cast<void>(reader.skip());
     bool is_text = false;
     if (reader.scalar(*field, is_text) && !is_text && *field == "null") field->clear();
@@ -74,6 +78,8 @@ Result<EcsTask> read_ecs_task(std::string_view answer) {
   if (!is_plain_value(task.zone) || !is_plain_value(task.revision)) {
     return Error{0, "AvailabilityZone or Revision is not a word of up to 64 letters, digits, '.', '_' and '-'"};
   }
+  // The id only informs people, so an odd one must not cost the task its zone and version.
+  if (const std::string id = arn.substr(arn.rfind('/') + 1); is_plain_value(id)) task.id = id;
   return task;
 }
 

@@ -25,6 +25,7 @@ struct EcsRequest {
 struct EcsTask {
   std::string zone;
   std::string revision;  // This is the revision of the ECS task definition.
+  std::string id{};      // This is the last part of the task's ARN.
   bool operator==(const EcsTask&) const = default;
 };
 

@@ -90,6 +90,7 @@ void EcsTags::on_result(const Result<admin::EcsTask>& task) {
   if (task.ok()) {
     take("zone", task.value().zone, "AvailabilityZone");
     take("version", task.value().revision, "Revision");
+    take_id(task.value().id);
   } else {
     set_problem(task.error());
   }
@@ -132,6 +133,13 @@ void EcsTags::take(const std::string& name, const std::string& value, const std:
   } else if (add(name, value)) {
     log_.info("tag from ECS", {{"tag", name}, {"value", value}});
   }
+}
+
+/// Nothing depends on this tag, so it is left out without a warning if it is absent or finds no room.
+void EcsTags::take_id(const std::string& id) {
+  const std::string problem = problem_;
+  if (!id.empty() && add("ecs_task", id)) log_.info("tag from ECS", {{"tag", "ecs_task"}, {"value", id}});
+  problem_ = problem;
 }
 
 void EcsTags::set_problem(const Error& error) {

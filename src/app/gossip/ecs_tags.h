@@ -1,6 +1,7 @@
 // EcsTags implements the setting node.ecs_tags. It fills in the gossip tags `zone` and `version` from the ECS task
 // metadata endpoint, retrying until the endpoint responds. Meanwhile the tag share::kPendingTag lists the missing tags,
-// so that sidecars can distinguish "not known yet" from "not set".
+// so that sidecars can distinguish "not known yet" from "not set". The same response gives the tag `ecs_task`, the
+// id by which an operator finds the task in ECS.
 #pragma once
 
 #include <cstdint>
@@ -42,6 +43,7 @@ class EcsTags final : private reactor::ClientStreamHandler {
   [[nodiscard]] std::string missing() const;
   bool add(const std::string& name, const std::string& value);
   void take(const std::string& name, const std::string& value, const std::string& field);
+  void take_id(const std::string& id);
   void set_problem(const Error& error);
   void mark_pending();
   void end_start();

@@ -67,6 +67,15 @@ TEST_CASE("zone and revision are the task's own, and either may be missing") {
   CHECK(read("{}") == EcsTask{});
 }
 
+TEST_CASE("the id is the end of the task's ARN in either format, and an odd one is left out") {
+  const auto read = [](const std::string& arn) {
+    return read_ecs_task(plain(R"({"Revision":"7","TaskARN":)" + arn + "}")).value();
+  };
+  CHECK(read(R"("arn:aws:ecs:eu-west-1:111122223333:task/shop/158d1c80")") == EcsTask{"", "7", "158d1c80"});
+  CHECK(read(R"("arn:aws:ecs:eu-west-1:111122223333:task/2b88376d-aba3")") == EcsTask{"", "7", "2b88376d-aba3"});
+  for (const char* odd : {R"("task/a b")", R"("task/")", R"("arn:aws")", "null"}) CHECK(read(odd) == EcsTask{"", "7"});
+}
+
 TEST_CASE("a metadata answer that is of no use says why") {
   const std::string head = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
   const std::pair<std::string, const char*> cases[] = {

@@ -135,6 +135,22 @@ def test_tags_from_ecs_reach_the_sidecar_through_etcd(scene):
 
 
 @test(seconds=60)
+def test_the_id_of_an_ecs_task_is_shown_and_selects_it(scene):
+    ids = {"proxy": "0" * 32, "web": "158d1c8083dd49d6b527399fd6414f5c", "keyed": "e9028f8d5d8e4f258373e7b93ce9a3c3"}
+    ecs = Metadata(**{name: answer(TaskARN=f"arn:aws:ecs:eu-west-1:111122223333:task/shoal/{its}")
+                      for name, its in ids.items()})
+    store, haproxy = etcd.Cluster(scene), scene.haproxy()
+    proxy = start_sidecar(scene, haproxy, ecs.env("proxy"), etcd=store.settings()["etcd"])
+    scene.task(proxy, "web", more=ON, env=ecs.env("web"))
+    scene.task((), "keyed", more=merged(store.settings(value="json"), ON), env=ecs.env("keyed"))
+    for command, names in (("servers", ("web", "keyed")), ("members", ("proxy", "web"))):
+        wait_until(lambda c=command, n=names: all(f"ecs_task={ids[name]}" in proxy.command(c) for name in n), 20,
+                   f"the ids in `shoal {command}`", 0.2)
+    chosen = proxy.command("servers", "--tag", f"ecs_task={ids['web']}")
+    check(ids["web"] in chosen and ids["keyed"] not in chosen, chosen)
+
+
+@test(seconds=60)
 def test_a_few_failures_of_ecs_are_retried_before_the_start(scene):
     ecs = Metadata(a=[BUSY, b"", answer()], b=[b"HTTP/1.1 500 Error\r\n\r\n", b"HTTP/1.1 200 OK\r\n\r\n{}", answer()])
     for name in ecs.answers:
