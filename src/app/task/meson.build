@@ -1,5 +1,6 @@
 # Builds the library that implements `shoal task`.
 app_task_sources = files(
+  'abandoned_queue.cc',
   'announcements.cc',
   'before_gate.cc',
   'etcd_keys.cc',

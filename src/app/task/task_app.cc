@@ -14,6 +14,7 @@
 #include "app/control/notice_sender.h"
 #include "app/control/rpc_server.h"
 #include "app/gossip/gossip_driver.h"
+#include "app/task/abandoned_queue.h"
 #include "app/task/announcements.h"
 #include "app/task/backends_tag.h"
 #include "app/task/before_gate.h"
@@ -364,6 +365,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void on_worker_exit(std::uint32_t generation, const reactor::ExitStatus& status, bool in_background) override {
     const task::WorkerExit exit{status.by_signal(), status.by_signal() ? status.signal : status.code, in_background};
     drive_supervisor([&](Instant now) { renewal_.renewer().on_worker_exit(now, generation, exit, supervisor_out_); });
+    abandoned_queue_.on_worker_exit(generation);
   }
 
   void on_stopped_or_continued() override {
@@ -797,6 +799,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   const TaskParts parts_{loop_,          config_, log_,        *workers_,           services_,
                          announcements_, etcd_,   supervisor_, control_.haproxies()};
   PortCloser closer_{parts_};
+  AbandonedQueue abandoned_queue_{parts_};
   TaskStatements statements_{parts_};
   TaskDrain drain_{parts_};
   TaskDeparture departure_{parts_, statements_, drain_};

@@ -77,7 +77,9 @@ void TaskServices::advertised_at(const IpAddress& address) {
 void TaskServices::follow(std::uint32_t ready_generation, std::uint32_t accepts) {
   if (ready_generation != 0) sockets_.serve(ready_generation);
   for (std::size_t i = 0; i < watches_.size(); ++i) {
-    watches_[i]->follow((accepts >> i & 1U) != 0 ? ready_generation : 0);
+    const bool is_ready = ready_generation != 0 && (accepts >> i & 1U) != 0;
+    if (is_ready) sockets_[i].open_gate();
+    watches_[i]->follow(is_ready ? ready_generation : 0);
   }
 }
 

@@ -53,6 +53,7 @@ ReadyProbe::ReadyProbe(reactor::Loop& loop, const config::Config& config, Log& l
       readiness_(options_of(config, ready_), rng, loop.now()),
       on_ready_(std::move(on_ready)),
       on_late_(std::move(on_late)),
+      gate_(loop, config, log, [this] { tell_if_ready(); }),
       probe_(
           loop, ready_.path, [this](WorkerProbe::Result result, int status) { on_result(result, status); },
           ready_.check.host),
@@ -63,6 +64,7 @@ ReadyProbe::ReadyProbe(reactor::Loop& loop, const config::Config& config, Log& l
       timer_(loop, [this] { drive([this](Instant now) { readiness_.on_deadline(now, out_); }); }),
       notify_(loop, [this] { drive([this](Instant now) { readiness_.on_notify_ready(now, out_); }); }) {
   probe_.use_tls(config.task.services[service].speaks_tls());
+  probe_.sign_while([this] { return gate_.is_shut(); });
   if (!ready_.is_elsewhere() || ready_.how == config::Ready::kCommand) return;
   check_probe_.emplace(
       loop, ready_.path, [this](WorkerProbe::Result result, int status) { on_check_result(result, status); },
@@ -73,6 +75,17 @@ const std::string& ReadyProbe::new_notify_socket() {
   const std::string& name = notify_.begin_worker();
   mark_ = "NOTIFY_SOCKET=" + name;
   return name;
+}
+
+void ReadyProbe::watch_gate(const ServiceSocket& socket) {
+  bool has_other_checks = false;
+  for (std::size_t i = 0; i < config_.task.services.size(); ++i) {
+    has_other_checks = has_other_checks || ready_check_of(config_, i).is_elsewhere();
+  }
+  const bool is_probed_at_once =
+      !ready_.is_elsewhere() && ready_.how != config::Ready::kNotify && ready_.how != config::Ready::kDelay;
+  ready_by_.reset();
+  gate_.watch(socket, {.is_probed_at_once = is_probed_at_once, .has_unsigned_checks = has_other_checks});
 }
 
 void ReadyProbe::worker_started(const WatchedWorker& worker, const IpAddress& advertised) {
@@ -92,6 +105,12 @@ void ReadyProbe::move_to(const ServiceSocket& socket, bool is_shared) {
   drive([this](Instant now) { readiness_.on_port_changed(now, out_, worker_.is_shared); });
 }
 
+void ReadyProbe::probe_anew() {
+  if (!readiness_.is_watching()) return;
+  end_probes();
+  drive([this](Instant now) { readiness_.on_port_changed(now, out_, worker_.is_shared); });
+}
+
 void ReadyProbe::aim(const IpAddress& advertised) {
   end_probes();
   check_failure_.clear();
@@ -101,6 +120,8 @@ void ReadyProbe::aim(const IpAddress& advertised) {
 }
 
 void ReadyProbe::stop() {
+  ready_by_.reset();
+  gate_.stop();
   drive([this](Instant now) { readiness_.stop(now, out_); });
   end_probes();
   check_failure_.clear();
@@ -118,8 +139,14 @@ void ReadyProbe::drive(F&& f) {
   f(loop_.now());
   carry_out();
   timer_.at(readiness_.next_deadline());
-  // Last: it may start the next worker.
-  if (const auto by = std::exchange(ready_by_, std::nullopt)) on_ready_(*by);
+  tell_if_ready();  // Last: it may start the next worker.
+}
+
+void ReadyProbe::tell_if_ready() {
+  if (!ready_by_ || gate_.delays_readiness()) return;
+  const task::ReadyBy by = *ready_by_;
+  ready_by_.reset();
+  on_ready_(by);
 }
 
 /// What is asked for is answered when all else is carried out; each answer is an input itself.

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "app/worker/check_command.h"
+#include "app/worker/port_gate.h"
 #include "app/worker/worker_inspection.h"
 #include "app/worker/worker_notify.h"
 #include "app/worker/worker_probe.h"
@@ -31,10 +32,14 @@ class ReadyProbe final {
   [[nodiscard]] const std::string& new_notify_socket();
   /// What that worker alone has in its environment: the probes of its other services have to know it too.
   [[nodiscard]] const std::string& mark() const { return mark_; }
+  /// Call this before worker_started() with the socket that the worker has got.
+  void watch_gate(const ServiceSocket& socket);
   /// The worker's listener stays open while it is watched. `advertised`: where others reach it.
   void worker_started(const WatchedWorker& worker, const IpAddress& advertised);
   /// Looks for the same worker at another socket. `on_ready` is called again if it has been before.
   void move_to(const ServiceSocket& socket, bool is_shared);
+  /// Replaces the probe's connection, which shoal has reset. Its absence from the queue must not count as readiness.
+  void probe_anew();
   /// Sets why the worker is not ready, and keeps the probe from logging a guess. An empty trouble undoes that.
   void explain(const status::WorkerTrouble& trouble) {
     trouble_ = trouble;
@@ -57,6 +62,7 @@ class ReadyProbe final {
   void answer(F&& f);
   void aim(const IpAddress& advertised);
   void carry_out();
+  void tell_if_ready();
   void on_result(WorkerProbe::Result result, int status);
   void run_check();
   void end_probes();
@@ -78,6 +84,7 @@ class ReadyProbe final {
   std::optional<task::ReadyBy> ready_by_;
   std::function<void(task::ReadyBy)> on_ready_;
   std::function<void()> on_late_;
+  PortGate gate_;
   WorkerProbe probe_;
   std::optional<WorkerProbe> check_probe_;  // For a check on another port.
   CheckCommand command_;

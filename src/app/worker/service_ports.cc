@@ -43,10 +43,15 @@ Result<void> ServicePorts::bind_first_ports(GenerationPorts& ports) const {
   return bind_anew(0, ports.offered.emplace(config::WorkerSocket::kReserve));
 }
 
+/// A port that the kernel picks is very unlikely to be one that a HAProxy still has for another service.
+bool ServicePorts::needs_gate(std::size_t service) const {
+  return serving_ == 0 && has_fixed_port(config_.task.services[service]);
+}
+
 Result<void> ServicePorts::bind_anew(std::size_t service, ServiceSocket& socket) const {
   const config::Service& settings = config_.task.services[service];
   socket = ServiceSocket(socket.how());
-  const Result<void> opened = socket.open(settings.listen);
+  const Result<void> opened = socket.open(settings.listen, needs_gate(service));
   if (opened.ok()) return {};
   const std::string setting = settings.name.empty() ? "task.listen" : "listen of the service " + settings.name;
   return Error{opened.error().code, setting + ": " + opened.error().message};
@@ -146,15 +151,15 @@ Result<void> ServicePorts::replace_used_ports(GenerationPorts& next, bool overla
   return {};
 }
 
-Result<void> ServicePorts::reopen(ServiceSocket& socket, config::WorkerSocket how) {
+Result<void> ServicePorts::reopen(ServiceSocket& socket, config::WorkerSocket how, bool is_gated) {
   decoys_.erase(socket.bound().port);
-  return socket.reopen_as(how);
+  return socket.reopen_as(how, is_gated);
 }
 
 Result<void> ServicePorts::reopen_all(GenerationPorts& ports, config::WorkerSocket how) {
   Result<void> result;
-  for (ServiceSocket& socket : ports.given) {
-    if (auto opened = reopen(socket, how); !opened.ok()) result = std::move(opened);
+  for (std::size_t i = 0; i < ports.given.size(); ++i) {
+    if (auto opened = reopen(ports.given[i], how, needs_gate(i)); !opened.ok()) result = std::move(opened);
   }
   ports.used = ports.given;
   if (ports.generation == serving_) std::copy(ports.used.begin(), ports.used.end(), sockets_.begin());

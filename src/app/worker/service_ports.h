@@ -107,11 +107,12 @@ class ServicePorts {
  private:
   [[nodiscard]] std::size_t index_of(std::uint32_t generation) const;
   [[nodiscard]] GenerationPorts* find(std::uint32_t generation);
+  [[nodiscard]] bool needs_gate(std::size_t service) const;
   [[nodiscard]] Result<void> bind_anew(std::size_t service, ServiceSocket& socket) const;
   [[nodiscard]] Result<void> bind_first_ports(GenerationPorts& ports) const;
   /// Binds new ports for those of the serving generation that `next` cannot share.
   [[nodiscard]] Result<void> replace_used_ports(GenerationPorts& next, bool overlaps, bool own_port) const;
-  [[nodiscard]] Result<void> reopen(ServiceSocket& socket, config::WorkerSocket how);
+  [[nodiscard]] Result<void> reopen(ServiceSocket& socket, config::WorkerSocket how, bool is_gated = false);
   [[nodiscard]] Result<void> reopen_all(GenerationPorts& ports, config::WorkerSocket how);
   [[nodiscard]] bool is_over(const GenerationPorts& ports) const;
   [[nodiscard]] bool is_needed(const ServiceSocket& socket) const;

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "reactor/net/connection_block.h"
+#include "reactor/socket_address.h"
+
 namespace shoal::app {
 namespace {
 
@@ -27,25 +30,31 @@ ServiceSocket ServiceSocket::of_worker(const Endpoint& bound) {
   return socket;
 }
 
-Result<void> ServiceSocket::reopen_as(config::WorkerSocket how) {
+Result<void> ServiceSocket::reopen_as(config::WorkerSocket how, bool is_gated) {
   const Endpoint local = bound();
   socket_->fd.reset();
   *this = of_worker(local);
   ServiceSocket other(how);
-  Result<void> opened = other.open(local);
+  Result<void> opened = other.open(local, is_gated);
   if (opened.ok()) *this = other;
   return opened;
 }
 
-Result<void> ServiceSocket::open(const Endpoint& local) {
+Result<void> ServiceSocket::open(const Endpoint& local, bool is_gated) {
   if (is_attached()) {
     socket_->bound = local;
     return {};
   }
-  auto opened = is_passed() ? reactor::listen_service(local, kListenBacklog) : reserve_for_worker(local);
+  auto opened = is_passed() ? reactor::listen_service(local, kListenBacklog, is_gated) : reserve_for_worker(local);
   if (!opened.ok()) return opened.error();
   *socket_ = std::move(opened.value());
   return {};
+}
+
+void ServiceSocket::open_gate() const {
+  if (!is_gated()) return;
+  reactor::set_signature(listener(), reactor::family_of(bound().addr), false);
+  socket_->wants_signature = false;
 }
 
 void ServiceSocket::before_worker() {

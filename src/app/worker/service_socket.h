@@ -21,9 +21,10 @@ class ServiceSocket {
   [[nodiscard]] static ServiceSocket of_worker(const Endpoint& bound);
 
   /// Binds `local`, and listens where the worker inherits it. The error names the address and the likely fix.
-  [[nodiscard]] Result<void> open(const Endpoint& local);
+  /// With `is_gated`, a passed socket admits only signed connections until open_gate(). See PortGate.
+  [[nodiscard]] Result<void> open(const Endpoint& local, bool is_gated = false);
   /// Closes the socket, also for all copies, and binds the same port again in another way.
-  [[nodiscard]] Result<void> reopen_as(config::WorkerSocket how);
+  [[nodiscard]] Result<void> reopen_as(config::WorkerSocket how, bool is_gated);
   [[nodiscard]] const Endpoint& bound() const { return socket_->bound; }
   [[nodiscard]] config::WorkerSocket how() const { return how_; }
 
@@ -35,6 +36,9 @@ class ServiceSocket {
   [[nodiscard]] bool is_attached() const { return how_ == config::WorkerSocket::kAttached; }
   /// For the worker, and for a look at the accept queue; -1 where the worker binds the port itself.
   [[nodiscard]] int listener() const { return is_passed() ? socket_->fd.get() : -1; }
+  [[nodiscard]] bool is_gated() const { return listener() >= 0 && socket_->wants_signature; }
+  /// Admits all connections from now on. This affects every copy of the socket.
+  void open_gate() const;
 
   /// Right before each start of the worker: `reserve-close` lets go of the port, for a worker without SO_REUSEADDR.
   void before_worker();

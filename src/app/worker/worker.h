@@ -103,6 +103,10 @@ class Worker {
   /// Signals the generation's main process, or its process group if `whole_group`. Does nothing if the generation is
   /// gone.
   virtual void signal(std::uint32_t /*generation*/, int /*signal*/, bool /*whole_group*/) {}
+  /// Returns true if the generation's main process has a handler for this signal.
+  [[nodiscard]] virtual bool handles(std::uint32_t /*generation*/, int /*signal*/) const { return false; }
+  /// Resets the connections that wait on the passed sockets of the last ready worker, and returns their number.
+  virtual std::uint32_t reset_queued() { return 0; }
   /// Selects the generation to monitor for suspension, such as by SIGSTOP. Pass the generation that is serving or is
   /// about to serve.
   virtual void follow(std::uint32_t /*generation*/) {}

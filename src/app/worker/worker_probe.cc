@@ -99,7 +99,7 @@ void WorkerProbe::begin(bool with_request) {
   lingered_ = tls_request_written_ = 0;
   reader_.reset();
   response_.clear();
-  stream_ = pool_.connect(target_);
+  stream_ = pool_.connect(target_, is_gated_ && is_gated_());
   SHOAL_ASSERT(stream_ != nullptr);  // Its one stream has just been freed.
 }
 

@@ -40,6 +40,8 @@ class WorkerProbe final : private reactor::StreamHandler {
   void aim(const Endpoint& listener, const IpAddress& advertised = {}, std::uint16_t other_port = 0);
   /// Sets whether the next GETs use TLS. Any certificate is accepted, because the peer is the task's own worker.
   void use_tls(bool uses_tls) { uses_tls_ = uses_tls; }
+  /// Each new connection is signed if `is_gated` then returns true, so that it passes the PortGate.
+  void sign_while(std::function<bool()> is_gated) { is_gated_ = std::move(is_gated); }
   /// Explains why TLS has failed in the last GET that had a result. It is empty if TLS has not failed there.
   [[nodiscard]] const std::string& tls_failure() const { return tls_failure_; }
   /// What was under way is ended. The result never comes inside these calls.
@@ -92,6 +94,7 @@ class WorkerProbe final : private reactor::StreamHandler {
   std::string path_;
   std::string host_;
   Handler handler_;
+  std::function<bool()> is_gated_;
   reactor::StreamPool pool_;
   reactor::TcpStream* stream_ = nullptr;
   reactor::Timer linger_;

@@ -202,6 +202,7 @@ void WorkerProcesses::watch(std::uint32_t generation) {
   if (generations_.size() == 1) family.mark.clear();
   for (std::size_t i = 0; i < probed_.size(); ++i) {
     const ServiceSocket& socket = probed_[i];
+    probes_[i]->watch_gate(socket);
     probes_[i]->worker_started({family, socket.listener(), socket.bound(), is_shared(i, socket), searches},
                                new_checks_.advertised);
   }
@@ -409,6 +410,23 @@ void WorkerProcesses::signal(std::uint32_t generation, int signal, bool whole_gr
   if (signal != config_.worker.stop_signal && !found->wants_terminal) return;
   static_cast<void>(reactor::signal_group(found->pid, SIGCONT));
   if (found->pid == stop_watch_.leader()) stop_watch_.resume();
+}
+
+bool WorkerProcesses::handles(std::uint32_t generation, int signal) const {
+  return std::any_of(generations_.begin(), generations_.end(), [&](const Generation& one) {
+    return one.number == generation && !one.exited && !reactor::would_miss_signal(one.pid, signal);
+  });
+}
+
+std::uint32_t WorkerProcesses::reset_queued() {
+  std::uint32_t total = 0;
+  for (std::size_t i = 0; ports_ != nullptr && i < ports_->size(); ++i) {
+    const int listener = (*ports_)[i].listener();
+    const std::uint32_t count = listener < 0 ? 0 : reactor::reset_waiting_connections(listener);
+    if (count > 0 && i < probed_.size() && probed_[i].listener() == listener) probes_[i]->probe_anew();
+    total += count;
+  }
+  return total;
 }
 
 void WorkerProcesses::follow(std::uint32_t generation) {

@@ -70,6 +70,8 @@ class WorkerProcesses final : public Worker, private PortFinderHandler {
   [[nodiscard]] std::string_view left_behind() const override { return left_behind_; }
   void fill_status(Instant now, std::uint32_t serving, bool is_ready, admin::TaskStatus& out) const override;
   void signal(std::uint32_t generation, int signal, bool whole_group) override;
+  [[nodiscard]] bool handles(std::uint32_t generation, int signal) const override;
+  std::uint32_t reset_queued() override;
   void follow(std::uint32_t generation) override;
   /// See StopWatch and PortWatch.
   [[nodiscard]] std::uint32_t stopped_services() const override {

@@ -55,17 +55,6 @@ bool take_owner_of(int listener, const OwnedFd& socket) {
   return !has_other_owner || ::fchown(socket.get(), status.st_uid, status.st_gid) == 0;
 }
 
-/// Makes `sink`, a dummy listener, require a TCP MD5 signature from all peers with the IP version of `any`. Clients do
-/// not sign their SYNs, so the kernel silently drops them. The key need not be secret, because we never accept
-/// connections on a sink.
-bool require_md5_signature(const OwnedFd& sink, const sockaddr_storage& any) {
-  tcp_md5sig key{};
-  key.tcpm_addr = any;
-  key.tcpm_flags = TCP_MD5SIG_FLAG_PREFIX;
-  key.tcpm_keylen = 1;
-  return ::setsockopt(sink.get(), IPPROTO_TCP, TCP_MD5SIG_EXT, &key, sizeof key) == 0;
-}
-
 /// Steers every SYN to the socket with this index in the SO_REUSEPORT group. The kernel numbers the sockets from 0, in
 /// the order of their listen() calls.
 bool steer_syns_to(const OwnedFd& sink, unsigned index) {
@@ -104,12 +93,7 @@ Result<OwnedFd> open_sink(const OwnedFd& listener) {
   OwnedFd sink(::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (!sink.open()) return system_error(errno, "cannot open a socket");
 
-  sockaddr_storage any{};
-  any.ss_family = family;
-  const SocketAddress any_v4 = to_socket_address({IpAddress::v4(0, 0, 0, 0), 0}, family);
-  if (!require_md5_signature(sink, any) || !require_md5_signature(sink, any_v4.storage)) {
-    return system_error(errno, "cannot set TCP_MD5SIG");
-  }
+  if (!set_signature(sink.get(), family, true)) return system_error(errno, "cannot set TCP_MD5SIG");
   // Sockets can join the same SO_REUSEPORT group only if they have the same owner, bound device and IPV6_V6ONLY.
   if (!take_owner_of(listener.get(), sink)) return system_error(errno, "cannot share the port of another user");
   set_int_option(sink.get(), SOL_SOCKET, SO_BINDTOIFINDEX,
@@ -133,6 +117,18 @@ Result<OwnedFd> copy_descriptor(pid_t pid, int its_descriptor) {
   return copy;
 }
 
+bool set_signature(int socket, int family, bool is_on) {
+  tcp_md5sig key{};
+  key.tcpm_flags = TCP_MD5SIG_FLAG_PREFIX;  // The prefix has the length 0, so it matches all peers of one IP version.
+  key.tcpm_keylen = is_on ? 1 : 0;
+  const auto apply = [&] { return ::setsockopt(socket, IPPROTO_TCP, TCP_MD5SIG_EXT, &key, sizeof key) == 0; };
+  key.tcpm_addr.ss_family = static_cast<sa_family_t>(family);
+  if (!apply()) return false;
+  if (family == AF_INET) return true;
+  key.tcpm_addr = to_socket_address({IpAddress::v4(0, 0, 0, 0), 0}, family).storage;
+  return apply();
+}
+
 Result<OwnedFd> open_decoy(const Endpoint& at, std::span<const int> listeners) {
   const int family = family_of(at.addr);
   OwnedFd decoy(::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -140,10 +136,8 @@ Result<OwnedFd> open_decoy(const Endpoint& at, std::span<const int> listeners) {
   if (!listeners.empty() && !take_owner_of(listeners[0], decoy)) {
     return system_error(errno, "cannot share the port of another user");
   }
-  sockaddr_storage any{};
-  any.ss_family = static_cast<sa_family_t>(family);
   // If the kernel lacks this option, a client or two can connect, but nobody ever accepts them.
-  require_md5_signature(decoy, any);
+  set_signature(decoy.get(), family, true);
   set_int_option(decoy.get(), SOL_SOCKET, SO_REUSEADDR, 1);
   set_int_option(decoy.get(), SOL_SOCKET, SO_REUSEPORT, 1);
   set_int_option(decoy.get(), IPPROTO_IP, IP_FREEBIND, 1);  // A new IPv6 address cannot be bound for a second.

@@ -24,6 +24,11 @@ namespace shoal::reactor {
 /// Duplicates a descriptor of another process. This requires Linux 5.6 and permission to ptrace that process.
 Result<OwnedFd> copy_descriptor(pid_t pid, int its_descriptor);
 
+/// Turns TCP MD5 signatures on or off for all peers, which needs no privileges. A listener with them silently drops
+/// unsigned connections, and a client with them signs its packets. The key is no secret: it only tells shoal's own
+/// connections from all others. Returns false if the kernel lacks the option.
+bool set_signature(int socket, int family, bool is_on);
+
 /// Opens a socket that takes the new connections to `at` away from `listeners`, and drops them. `listeners` must hold
 /// every socket that listens on that port at a wildcard address without SO_REUSEPORT.
 Result<OwnedFd> open_decoy(const Endpoint& at, std::span<const int> listeners);

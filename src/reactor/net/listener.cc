@@ -1,15 +1,20 @@
 #include "reactor/net/listener.h"
 
 #include <fcntl.h>
+#include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 
+#include <array>
 #include <cerrno>
+#include <csignal>
 
 #include "reactor/fields.h"
 #include "reactor/fs/file.h"
+#include "reactor/net/connection_block.h"
 #include "reactor/net/tcp_table.h"
 #include "reactor/socket_address.h"
 
@@ -49,14 +54,15 @@ bool kernel_reports_accept_queues() {
 
 }  // namespace
 
-Result<ServiceListener> listen_service(const Endpoint& local, int backlog) {
+Result<ServiceListener> listen_service(const Endpoint& local, int backlog, bool wants_signature) {
   Result<OwnedFd> fd = bind_socket(local, {.type = SOCK_STREAM, .reuse_address = true, .what = "the service socket"});
   if (!fd.ok()) return fd.error();
+  wants_signature = wants_signature && set_signature(fd->get(), family_of(local.addr), true);
   if (::listen(fd->get(), backlog) != 0) {
     return system_error(errno, "cannot listen on " + std::string(to_text(local).view()));
   }
   const Endpoint bound = bound_endpoint(fd->get());
-  return ServiceListener{std::move(*fd), bound};
+  return ServiceListener{std::move(*fd), bound, wants_signature};
 }
 
 Result<ServiceListener> reserve_port(const Endpoint& local) {
@@ -83,6 +89,35 @@ std::optional<AcceptQueue> accept_queue(int fd) {
 bool has_waiting_connection(int fd) {
   pollfd listener{fd, POLLIN, 0};
   return ::poll(&listener, 1, 0) == 1 && (listener.revents & POLLIN) != 0;
+}
+
+std::uint32_t reset_waiting_connections(int fd) {
+  constexpr std::uint32_t kResetsMax = 65536;  // This ends the loop if clients connect faster than we reset them.
+  // accept() blocks if another process takes the last connection first. That process shares the socket's flags, so we
+  // cannot set O_NONBLOCK, and interrupt the call with a timer instead.
+  struct sigaction interrupt {};
+  struct sigaction former {};
+  interrupt.sa_handler = [](int) {};
+  ::sigaction(SIGALRM, &interrupt, &former);
+  const itimerval every_10_ms{{0, 10'000}, {0, 10'000}};
+  ::setitimer(ITIMER_REAL, &every_10_ms, nullptr);
+  std::uint32_t count = 0;
+  for (; count < kResetsMax && has_waiting_connection(fd); ++count) {
+    const OwnedFd connection(::accept4(fd, nullptr, nullptr, SOCK_CLOEXEC));
+    if (!connection.open()) break;
+    const linger with_reset{1, 0};
+    ::setsockopt(connection.get(), SOL_SOCKET, SO_LINGER, &with_reset, sizeof with_reset);
+  }
+  const itimerval off{};
+  ::setitimer(ITIMER_REAL, &off, nullptr);
+  ::sigaction(SIGALRM, &former, nullptr);
+  return count;
+}
+
+std::uint32_t dropped_packets(int fd) {
+  std::array<std::uint32_t, SK_MEMINFO_VARS> counters{};
+  socklen_t size = sizeof counters;
+  return ::getsockopt(fd, SOL_SOCKET, SO_MEMINFO, counters.data(), &size) == 0 ? counters[SK_MEMINFO_DROPS] : 0;
 }
 
 bool has_defer_accept(int fd) {

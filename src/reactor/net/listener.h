@@ -12,13 +12,15 @@
 namespace shoal::reactor {
 
 struct ServiceListener {
-  OwnedFd fd;      // Close-on-exec, blocking.
-  Endpoint bound;  // With the port that the kernel chose where 0 was asked for.
+  OwnedFd fd;                    // Close-on-exec, blocking.
+  Endpoint bound;                // With the port that the kernel chose where 0 was asked for.
+  bool wants_signature = false;  // The socket drops every connection that is not signed (connection_block.h).
 };
 
 /// Binds and listens: SO_REUSEADDR, never SO_REUSEPORT (the kernel would hand connections to a socket nobody reads).
-/// `[::]` takes v4 too. The error names the address and the likely fix.
-[[nodiscard]] Result<ServiceListener> listen_service(const Endpoint& local, int backlog);
+/// `[::]` takes v4 too. The error names the address and the likely fix. `wants_signature` has no effect on a kernel
+/// without TCP MD5 signatures.
+[[nodiscard]] Result<ServiceListener> listen_service(const Endpoint& local, int backlog, bool wants_signature = false);
 
 /// Binds without listening and sets SO_REUSEADDR afterwards, so that the port stays ours until a worker that sets
 /// SO_REUSEADDR itself binds it. Old connections of a worker that has gone do not keep us from it.
@@ -34,6 +36,10 @@ struct AcceptQueue {
 [[nodiscard]] std::optional<AcceptQueue> accept_queue(int fd);
 /// Whether any connection waits, which every kernel tells.
 [[nodiscard]] bool has_waiting_connection(int fd);
+/// Resets the connections that wait to be accepted, and returns their number. Other processes may accept meanwhile.
+std::uint32_t reset_waiting_connections(int fd);
+/// Returns how many packets the socket has dropped, or 0 if the kernel does not tell.
+[[nodiscard]] std::uint32_t dropped_packets(int fd);
 
 /// With TCP_DEFER_ACCEPT the queue reads 0 although nobody accepts: a connection only enters it with its first byte.
 [[nodiscard]] bool has_defer_accept(int fd);

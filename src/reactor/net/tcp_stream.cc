@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "reactor/net/connection_block.h"
 #include "reactor/socket_address.h"
 
 namespace shoal::reactor {
@@ -200,7 +201,7 @@ TcpStream* StreamPool::take(const Endpoint& peer) {
   SHOAL_UNREACHABLE();
 }
 
-TcpStream* StreamPool::connect(const Endpoint& to) {
+TcpStream* StreamPool::connect(const Endpoint& to, bool is_signed) {
   TcpStream* stream = take(to);
   if (stream == nullptr) return nullptr;
   stream->state_ = TcpStream::State::kConnecting;
@@ -216,6 +217,7 @@ TcpStream* StreamPool::connect(const Endpoint& to) {
   OwnedFd fd(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!fd.open()) return fail_later(errno);
   set_no_delay(fd.get());
+  if (is_signed) set_signature(fd.get(), family, true);
   if (::connect(fd.get(), address.get(), address.size) != 0 && errno != EINPROGRESS) return fail_later(errno);
   if (const Result<void> opened = stream->watch_.open(std::move(fd)); !opened.ok()) {
     return fail_later(opened.error().code);

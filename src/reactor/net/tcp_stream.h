@@ -113,8 +113,8 @@ class StreamPool {
   StreamPool(Loop& loop, StreamHandler& handler, std::uint32_t capacity);
 
   /// Begins to connect (no delay set, close-on-exec). Null when all streams are in use. What comes of it is told by
-  /// on_connected or on_failed, never inside this call.
-  [[nodiscard]] TcpStream* connect(const Endpoint& to);
+  /// on_connected or on_failed, never inside this call. For `is_signed`, see set_signature in connection_block.h.
+  [[nodiscard]] TcpStream* connect(const Endpoint& to, bool is_signed = false);
 
   [[nodiscard]] std::uint32_t capacity() const { return static_cast<std::uint32_t>(streams_.capacity()); }
   [[nodiscard]] std::uint32_t in_use() const { return in_use_; }
