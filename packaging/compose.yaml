@@ -40,8 +40,6 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    # Whatever the image has inherited.
-    stop_signal: SIGTERM
     stop_grace_period: 30s
 
   api:
@@ -56,7 +54,6 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    stop_signal: SIGTERM
     stop_grace_period: 30s
 
 volumes:

@@ -22,7 +22,6 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    stop_signal: SIGTERM
     stop_grace_period: 30s
 
 networks:

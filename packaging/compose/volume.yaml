@@ -29,8 +29,6 @@ services:
     depends_on:
       install: {condition: service_completed_successfully}
     healthcheck: {test: [CMD, /shoal/shoal, health], interval: 10s, timeout: 3s, start_period: 60s}
-    # Override any STOPSIGNAL that the image has inherited, because shoal drains on SIGTERM.
-    stop_signal: SIGTERM
     stop_grace_period: 30s
 
 volumes:

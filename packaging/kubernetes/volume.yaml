@@ -30,7 +30,6 @@ spec:
           volumeMounts:
             - {name: program, mountPath: /shoal}
       containers:
-        # The pod is stopped with the image's STOPSIGNAL. If that is not SIGTERM, name it in SHOAL_TASK_DRAIN_ON.
         - name: app
           image: python:3-slim
           # Setting `command` discards both the image's ENTRYPOINT and its CMD, so repeat both in `args`.

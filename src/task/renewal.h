@@ -36,6 +36,7 @@ class Renewal final {
 
   explicit Renewal(const Options& options) : options_(options) {}
   void set_ready_timeout(Duration timeout) { options_.ready_timeout = timeout; }
+  void set_stop_signal(std::int32_t signal) { options_.stop_signal = signal; }
 
   /// REQUIRES: is_over().
   void begin(Instant now, std::uint32_t generation, SupervisorOutbox& out);

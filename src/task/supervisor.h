@@ -163,6 +163,11 @@ class Supervisor final {
     options_.restart = restart;
     renewal_.set_ready_timeout(ready_timeout);
   }
+  /// Replaces the signal that stops a worker, also for a renewal's other generation.
+  void set_stop_signal(std::int32_t signal) {
+    options_.stop_signal = signal;
+    renewal_.set_stop_signal(signal);
+  }
   // Of any generation; one that was given up is ignored.
   /// After fork: the worker runs, or will say that it could not be executed.
   void on_worker_started(Instant now, std::uint32_t generation, SupervisorOutbox& out);

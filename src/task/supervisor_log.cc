@@ -7,14 +7,13 @@ namespace {
 void log_with_cure(Log& log, const Note& note, const NoteContext& context) {
   if (note.kind == Note::Kind::kDrainSkipped) {
     log.warn(
-        "SIGQUIT stops the worker without a drain, and requests in flight may fail; where the platform sends it "
-        "(STOPSIGNAL of an image based on nginx or php), set STOPSIGNAL SIGTERM or task.drain_on = [\"SIGQUIT\"]",
+        "SIGQUIT stops the worker without a drain, and requests in flight may fail; if something stops the task "
+        "with it routinely, set task.drain_on = [\"SIGQUIT\"]",
         {{"elapsed_ms", note.elapsed}});
   } else if (note.kind == Note::Kind::kEndedAfterSignal) {
     log.warn(
         "the worker ended after a signal that was passed on to it, without a drain; where the platform stops the task "
-        "with that signal (STOPSIGNAL of an image based on httpd: SIGWINCH, 28), set STOPSIGNAL SIGTERM, or name the "
-        "signal in task.drain_on",
+        "with that signal, set STOPSIGNAL SIGTERM, or name the signal in task.drain_on",
         {{"signal", note.number}, {"elapsed_ms", note.elapsed}});
   } else {
     log.warn(

@@ -7,6 +7,7 @@ app_task_sources = files(
   'etcd_registrar.cc',
   'failure_trace.cc',
   'held_lifelines.cc',
+  'image_signal.cc',
   'move_guard.cc',
   'port_closer.cc',
   'port_witness.cc',

@@ -20,6 +20,7 @@
 #include "app/task/before_gate.h"
 #include "app/task/etcd_keys.h"
 #include "app/task/failure_trace.h"
+#include "app/task/image_signal.h"
 #include "app/task/port_closer.h"
 #include "app/task/renew_handler.h"
 #include "app/task/task_departure.h"
@@ -311,6 +312,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (signal == SIGTERM && !supervisor_.is_stopping() && workers_->takes_sigterm_from(sender)) return;
     const std::vector<int>& drain_on = config_.task.drain_on;
     if (std::find(drain_on.begin(), drain_on.end(), signal) != drain_on.end()) signal = SIGTERM;
+    if (is_image_stop_signal(signal, sender)) return on_image_stop_signal(signal);
     switch (signal) {
       case SIGTERM:
       case SIGINT:
@@ -326,6 +328,18 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                                 }});
       default: return forward(signal);
     }
+  }
+
+  /// The image has named this signal because its server stops gracefully on it, so the worker gets it after the drain.
+  void on_image_stop_signal(int signal) {
+    if (supervisor_.is_stopping()) {
+      // A client without a terminal, such as a plain `docker run`, relays a burst of SIGWINCH for one resize.
+      if (signal == SIGWINCH) return;
+    } else if (!settings_.in_force().is_given("worker.stop_signal") &&
+               workers_->handles(supervisor_.generation(), signal)) {
+      supervisor_.set_stop_signal(signal);
+    }
+    drive_supervisor([this](Instant now) { supervisor_.on_stop_signal(now, false, supervisor_out_); });
   }
 
   void pass_sighup_on() {

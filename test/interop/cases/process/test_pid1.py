@@ -19,7 +19,7 @@ def test_pid1_serves_reaps_every_orphan_and_stops_as_asked(scene):
     check(http_get(haproxy.http_port)[0] == 200, "no answer")
     wait_until(lambda: len(task.processes()) == 2, 5, "the orphans' ends")
     wait_until(lambda: not task.processes(zombies=True), 10, "no zombie")
-    for number in (signal.SIGUSR1, signal.SIGUSR2, signal.SIGWINCH):
+    for number in (signal.SIGUSR1, signal.SIGUSR2):
         task.signal(number)
         task.log.wait_for(f"^signal {number:02d}$", 5)
     begun = time.monotonic()

@@ -1,6 +1,4 @@
-"""Tests stopping `shoal task` with a signal other than SIGTERM.
-
-Container platforms do this when an image inherits a STOPSIGNAL from its base image."""
+"""Tests stopping `shoal task` with a signal other than SIGTERM. test_image_signals.py does so in a container."""
 import signal
 
 from rig import POOL, check, free_port, test
@@ -27,7 +25,7 @@ def test_a_signal_of_drain_on_drains_as_sigterm_does(scene):
 
 
 @test(seconds=60)
-def test_a_sigquit_that_skips_the_drain_says_so_with_both_cures(scene):
+def test_a_sigquit_that_skips_the_drain_says_so_with_the_cure(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
     task = scene.task(proxy, "hasty")
@@ -35,7 +33,7 @@ def test_a_sigquit_that_skips_the_drain_says_so_with_both_cures(scene):
     task.signal(signal.SIGQUIT)
     check(task.wait(30) == 0, "not 0")
     said = [line for line in task.log.text().splitlines() if "without a drain" in line]
-    check(len(said) == 1 and "STOPSIGNAL SIGTERM" in said[0] and "task.drain_on" in said[0], f"said: {said}")
+    check(len(said) == 1 and "task.drain_on" in said[0], f"said: {said}")
 
 
 @test(seconds=60)
