@@ -93,7 +93,7 @@ _shoal() {
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
         '--node[Node name in the cluster; must be unique.]:value:_files' \
-        '--node-ecs-tags[Take the default zone and version tags from ECS task metadata.]:value:(false true)' \
+        '--node-ecs-tags[Take the default zone, version and ecs_task tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '--protocol[What HAProxy speaks to the worker\: h2 is for gRPC, and https for a worker with TLS.]:value:_files' \
         '--ready[Readiness check\: accept (auto), sd_notify, HTTP, TCP, a delay or a command.]:value:_files' \
@@ -193,7 +193,7 @@ _shoal() {
         '--haproxy-adopt[Unmanaged servers that shoal may replace and delete if they have a task'\''s address.]:value:_files' \
         '--haproxy-backend[Backend for tasks that name none.]:value:_files' \
         '--haproxy-backends[Backends that tasks may join.]:value:_files' \
-        '--haproxy-eject[Temporarily eject servers that hang, or fail far more requests than their peers. shoal proxy does so by default.]:value:(false true)' \
+        '--haproxy-eject[Temporarily eject servers that hang, or fail far more requests than their peers.]:value:(false true)' \
         '--haproxy-eject-slow[Temporarily eject servers slower than this and ten times slower than their peers; 0s\: never.]:value:_files' \
         '--haproxy-grace[How long a failed task'\''s server stays in maintenance before deletion.]:value:_files' \
         '--haproxy-inherit-default-server[Apply the backend'\''s default-server options to added servers.]:value:(false true)' \
@@ -213,7 +213,7 @@ _shoal() {
         '--metrics-cloudwatch-interval[Time that each line of CloudWatch metrics covers; it must divide a minute.]:value:_files' \
         '--metrics-cloudwatch-namespace[Write each backend'\''s traffic to stderr as CloudWatch metrics in this namespace.]:value:_files' \
         '--node[Node name in the cluster; must be unique.]:value:_files' \
-        '--node-ecs-tags[Take the default zone and version tags from ECS task metadata.]:value:(false true)' \
+        '--node-ecs-tags[Take the default zone, version and ecs_task tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '--proxy-access-log[Log each request to stdout.]:value:(false true)' \
         '*--proxy-auth[Names for the route option auth\: "basic FILE", "basic USER\:HASH" or "forward URL".]:value:_files' \
@@ -286,7 +286,7 @@ _shoal() {
         '--haproxy-config-file[File rendered from haproxy.template.]:value:_files' \
         '--haproxy-config-paths[HAProxy'\''s -f files and directories, in order, as the sidecar sees them.]:value:_files' \
         '--haproxy-dry-run[Log changes instead of sending them to HAProxy.]:value:(false true)' \
-        '--haproxy-eject[Temporarily eject servers that hang, or fail far more requests than their peers. shoal proxy does so by default.]:value:(false true)' \
+        '--haproxy-eject[Temporarily eject servers that hang, or fail far more requests than their peers.]:value:(false true)' \
         '--haproxy-eject-slow[Temporarily eject servers slower than this and ten times slower than their peers; 0s\: never.]:value:_files' \
         '--haproxy-grace[How long a failed task'\''s server stays in maintenance before deletion.]:value:_files' \
         '--haproxy-inherit-default-server[Apply the backend'\''s default-server options to added servers.]:value:(false true)' \
@@ -311,7 +311,7 @@ _shoal() {
         '--metrics-cloudwatch-interval[Time that each line of CloudWatch metrics covers; it must divide a minute.]:value:_files' \
         '--metrics-cloudwatch-namespace[Write each backend'\''s traffic to stderr as CloudWatch metrics in this namespace.]:value:_files' \
         '--node[Node name in the cluster; must be unique.]:value:_files' \
-        '--node-ecs-tags[Take the default zone and version tags from ECS task metadata.]:value:(false true)' \
+        '--node-ecs-tags[Take the default zone, version and ecs_task tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '*--proxy-domains[Tasks may claim these hosts and their subdomains.]:value:_files' \
         '*--proxy-routes[Routes that win over those of tasks.]:value:_files' \

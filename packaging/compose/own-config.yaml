@@ -11,12 +11,6 @@ services:
     pull_policy: never
     build: {context: ../.., dockerfile: packaging/Dockerfile, target: haproxy, args: {SHOAL: "${SHOAL:-compiled}"}}
     environment:
-      SHOAL_HAPROXY_EJECT: "true"
-      # These are shoal's default options, except for a shorter pool-purge-delay. It makes HAProxy close an idle
-      # connection before the worker does, so that no request is sent on a closing connection.
-      SHOAL_HAPROXY_SERVER_OPTIONS: >-
-        check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
-        observe layer4 error-limit 5 on-error mark-down
       SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     ports: ["127.0.0.1:8080:8080"]  # Only this machine can connect.
@@ -44,6 +38,4 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    # Override any STOPSIGNAL that the image has inherited, because shoal drains on SIGTERM.
-    stop_signal: SIGTERM
     stop_grace_period: 30s

@@ -29,11 +29,6 @@ services:
     # HAProxy's group, 99: the socket has mode 660. The volume has it too, for the lock beside the socket.
     user: "65532:99"
     environment:
-      SHOAL_HAPROXY_EJECT: "true"
-      # These are the default options, except that HAProxy closes an idle connection before its worker does.
-      SHOAL_HAPROXY_SERVER_OPTIONS: >-
-        check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
-        observe layer4 error-limit 5 on-error mark-down
       SHOAL_GOSSIP_KEY: ${SHOAL_GOSSIP_KEY:?export the key of the cluster, 32 random bytes in base64}
       SHOAL_LOG_FORMAT: text
     volumes:
@@ -56,8 +51,6 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    # Whatever the image has inherited.
-    stop_signal: SIGTERM
     stop_grace_period: 30s
 
 volumes:

@@ -30,13 +30,6 @@ spec:
           env:
             - {name: SHOAL_GOSSIP_JOIN, value: haproxy-seeds}
             - {name: SHOAL_GOSSIP_KEY, valueFrom: {secretKeyRef: {name: shoal, key: gossip-key}}}
-            - {name: SHOAL_HAPROXY_EJECT, value: "true"}
-            # These are shoal's default options, except for a shorter pool-purge-delay. It makes HAProxy close an idle
-            # connection before the worker does, so that no request is sent on a closing connection.
-            - name: SHOAL_HAPROXY_SERVER_OPTIONS
-              value: >-
-                check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
-                observe layer4 error-limit 5 on-error mark-down
             - {name: SHOAL_HTTP_BIND, value: "0.0.0.0:7980"}  # In an IPv6-only cluster, use "[::]:7980".
           ports:
             - {name: http, containerPort: 8080}

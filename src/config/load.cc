@@ -40,7 +40,7 @@ class Loader {
     settle_role();
     settle_command();
     settle_etcd_endpoints();
-    add_role_defaults();
+    add_local_default();
     for (const Setting& setting : settings()) settle(setting);
     settle_pools();
     warn_about_other_role();
@@ -174,12 +174,8 @@ class Loader {
     }
   }
 
-  void add_role_defaults() {
+  void add_local_default() {
     if (sources_.is_local) given_.insert(given_.begin(), Given{find_setting("node.local"), {}, {"true"}, {}});
-    const Given* role = last_given(*find_setting("role"));
-    if (role == nullptr || role->words[0] != to_text(Role::kProxy)) return;
-    given_.insert(given_.begin(), Given{find_setting("haproxy.eject"), {}, {"true"}, {}});
-    given_.insert(given_.begin(), Given{find_setting("haproxy.server_options"), {}, {proxy_server_options()}, {}});
   }
 
   /// A flag that sets one variable or route option must not remove the others that the file sets.

@@ -195,14 +195,12 @@ std::string check_server_options(std::string_view said, std::string& clean) {
   return {};
 }
 
-std::string proxy_server_options() {
-  constexpr std::string_view kSidecars = "pool-purge-delay 5s";
-  std::string options(find_setting("haproxy.server_options")->fallback);
-  return options.replace(options.find(kSidecars), kSidecars.size(), "pool-purge-delay 100ms");
-}
-
 bool are_built_in(std::string_view clean) {
-  return clean == find_setting("haproxy.server_options")->fallback || clean == proxy_server_options();
+  // `shoal config print` of 1.0.0 wrote this into users' files, where it has to keep yielding to `default-server`.
+  constexpr std::string_view kFormerDefault =
+      "check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 5s observe layer4 "
+      "error-limit 5 on-error mark-down";
+  return clean == find_setting("haproxy.server_options")->fallback || clean == kFormerDefault;
 }
 
 std::string check_server_options_for(const Haproxy& settings, std::string_view clean, std::string_view backend) {

@@ -12,10 +12,7 @@ namespace shoal::config {
 /// Splits at spaces, checks each word, and puts the words into `clean` with one space between them. Gives what is
 /// wrong, empty when all is well. No text is the empty list of options, which is allowed.
 [[nodiscard]] std::string check_server_options(std::string_view text, std::string& clean);
-/// The default of haproxy.server_options for `shoal proxy`. HAProxy then closes an idle connection before its worker
-/// does, which most workers do after 2 to 5 s. Otherwise a request can cross the worker's close, and fail.
-[[nodiscard]] std::string proxy_server_options();
-/// Returns true if these options are the default of haproxy.server_options, for a sidecar or for a proxy.
+/// Returns true if these options are the default of haproxy.server_options, now or in an earlier version.
 [[nodiscard]] bool are_built_in(std::string_view clean);
 /// Of options that have passed: what is wrong with them beside the other settings. Without `backend`, for one that has
 /// no method of its own.

@@ -156,8 +156,10 @@ constexpr std::string_view kTime = "DURATION";
 // also spares a new server a wait of 2 s for its first check. The `pool-` options enable connection reuse, which
 // dynamically added servers otherwise lack in HAProxy 2.6. `observe` marks a dead server down after `error-limit`
 // failed connections. In a test (with a limit of 3 instead of 5), that cut the redispatched requests from 5,071 to 36.
+// `pool-purge-delay` makes HAProxy close an idle connection before its worker does, which most workers do after 2 to
+// 5 s. Otherwise a request can cross the worker's close, and fail.
 constexpr std::string_view kServerOptions =
-    "check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 5s observe layer4 "
+    "check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms observe layer4 "
     "error-limit 5 on-error mark-down";
 
 // The formatter would give each field a line of its own.
@@ -173,7 +175,7 @@ constexpr Setting kWrittenRows[] = {
      .example = "{ zone = \"a\" }", .help = "Additional serf tags; role, state, shoal and wish are reserved.",
      .apply = &set_tags},
     {.key = "node.ecs_tags", .type = Type::kChoice, .unit = kFalseOrTrue, .fallback = "false", .example = "true",
-     .help = "Take the default zone and version tags from ECS task metadata.",
+     .help = "Take the default zone, version and ecs_task tags from ECS task metadata.",
      .apply = &set_read<&read_bool, &Config::node, &Node::ecs_tags>},
     {.key = "node.local", .flag = "--local", .type = Type::kChoice, .unit = kFalseOrTrue, .fallback = "false",
      .example = "true",
@@ -447,9 +449,8 @@ constexpr Setting kWrittenRows[] = {
      .apply = &set_read<&read_percent, &Config::haproxy, &Haproxy::removal_floor>,
      .reload = &reload_field<&Config::haproxy, &Haproxy::removal_floor>},
     {.key = "haproxy.eject", .type = Type::kChoice, .concerns = Concerns::kSidecar, .unit = kFalseOrTrue,
-     .fallback = "false", .example = "true",
-     .help = "Temporarily eject servers that hang, or fail far more requests than their peers. "
-             "shoal proxy does so by default.",
+     .fallback = "true", .example = "false",
+     .help = "Temporarily eject servers that hang, or fail far more requests than their peers.",
      .apply = &set_read<&read_bool, &Config::haproxy, &Haproxy::eject>,
      .reload = &reload_field<&Config::haproxy, &Haproxy::eject>},
     {.key = "haproxy.eject_slow", .type = Type::kDuration, .concerns = Concerns::kSidecar, .unit = kTime,

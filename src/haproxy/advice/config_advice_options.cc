@@ -269,9 +269,7 @@ class OptionsReview {
   /// Returns the recommended options that `present` lacks, in haproxy.cfg syntax. Each option is preceded by a space.
   [[nodiscard]] std::string advised_beyond(const ServerWords& present) const {
     std::string out;
-    ServerWords options = advised_;
-    if (!present.has("pool-purge-delay")) omit_default_purge_delay(options, backend_);
-    for (const ServerWord& word : options.all()) {
+    for (const ServerWord& word : advised_.all()) {
       if (has_same(present, word) || (advised_.has("track") && is_one_of(word.keyword, "check observe"))) continue;
       out.append(" ").append(is_plain(word) ? word.text() : word.keyword + ' ' + config_word(word.value));
     }
@@ -295,7 +293,6 @@ class OptionsReview {
     for (const ServerWord& word : advised_.all()) {
       if (suits_added_servers(word) && !is_idle_built_in(word)) options.set(word);
     }
-    omit_default_purge_delay(options, backend_);
     fix.set(section_.name, "server_options", options.text());
     if (options.has("port") && !own_.has("port"))
       fix.note("a task gets requests only if its host answers the check on port " + options.find("port")->value);
@@ -459,12 +456,6 @@ void review_marked_down(ConfigReview& review) {
 }
 
 }  // namespace
-
-void omit_default_purge_delay(ServerWords& options, const ReviewedBackend& backend) {
-  const ServerWord delay = {"pool-purge-delay", "5s"};
-  const bool overrides_file = backend.default_server.has(delay.keyword) && !has_same(backend.default_server, delay);
-  if (backend.use->options_are_built_in && !overrides_file && has_same(options, delay)) options.remove(delay.keyword);
-}
 
 void review_options(ConfigReview& review) {
   const std::set<std::string> loaded_files = loaded_tls_files(review);

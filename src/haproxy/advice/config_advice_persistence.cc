@@ -130,7 +130,6 @@ void review_hash_keys(ConfigReview& review, const ReviewedBackend& backend) {
   ServerWords own(backend.use->server_options);
   if (hash == nullptr || own.has("hash-key")) return;
   own.set({"hash-key", "addr-port"});
-  omit_default_purge_delay(own, backend);
   review.report(kKeysMove, section, *hash, {sidecar.version}).set(section.name, "server_options", own.text());
 }
 

@@ -24,10 +24,6 @@ constexpr AdviceText kLastTryLeaks = {
 constexpr AdviceText kMixesUploads = {
     Severity::kWarning, "the backend %0 reuses a connection after an upload over HTTP/2",
     "if a worker refuses an upload unread, it can get the next client's request as the rest of that upload"};
-constexpr AdviceText kKeepsIdleConnections = {
-    Severity::kInfo, "shoal's servers in the backend %0 keep idle connections for up to 40 s",
-    "a POST fails if its worker closes the connection just then, as gunicorn does after 2 s and Node after 5 s",
-    "unless your workers keep idle connections for a minute, %1"};
 
 constexpr std::string_view kAllErrors = "all-retryable-errors";
 constexpr std::string_view kAllErrorsButTimeout =
@@ -95,28 +91,6 @@ void review_uploads(ConfigReview& review, const ConfigSection& section) {
   review.report(kMixesUploads, section, section.header).write(section, kUploadGuard);
 }
 
-/// Suggests a shorter `pool-purge-delay` for servers that have HAProxy's default. This is only a hint, because we
-/// cannot know the workers' idle timeout. HTTP/2 workers announce that they are closing a connection, so they need no
-/// hint.
-void review_idle_connections(ConfigReview& review, const ReviewedBackend& backend) {
-  constexpr std::uint64_t kDefaultDelayMs = 5000;
-  const ConfigSection& section = *backend.section;
-  if (!pools_connections(review, section)) return;
-  const bool has_slots = backend.uses_slots && backend.in_file != nullptr;
-  ServerWords words = has_slots ? backend.in_file->words : ServerWords(backend.use->server_options);
-  const auto has = [&words](const ServerWord& word) {
-    return std::find(words.all().begin(), words.all().end(), word) != words.all().end();
-  };
-  if (has({"pool-max-conn", "0"}) || has({"proto", "h2"})) return;
-  const ServerWord* const delay = words.find("pool-purge-delay");
-  if (delay != nullptr && milliseconds_of(delay->value) != kDefaultDelayMs) return;
-  words.set({"pool-purge-delay", "100ms"});
-  const std::string fix =
-      has_slots ? "give its `server-template` the option `pool-purge-delay 100ms`"
-                : "set `server_options = \"" + words.text() + "\"` under [haproxy.backend.NAME] in shoal's settings";
-  review.hint(kKeepsIdleConnections, section, {fix});
-}
-
 }  // namespace
 
 void review_requests(ConfigReview& review) {
@@ -125,7 +99,6 @@ void review_requests(ConfigReview& review) {
     if (backend.use == nullptr || !backend.is_http) continue;
     const ConfigSection& section = *backend.section;
     review_uploads(review, section);
-    review_idle_connections(review, backend);
     const ConfigLine* const retry_on = review.config.find(section, "retry-on");
     if (retry_on == nullptr || review.value(section, "retries") == "0") continue;
     review_slow_requests(review, section, *retry_on);

@@ -173,9 +173,6 @@ void add_keyword(std::string& list, std::string_view keyword);
 /// Returns true if the section has `stick` rules whose table may survive a reload. A `stick-table` without `peers` does
 /// not survive.
 [[nodiscard]] bool sticks_across_reloads(const Configuration& config, const ConfigSection& section);
-/// Removes `pool-purge-delay` from the options that a fix is about to write for shoal's servers, if it only repeats
-/// HAProxy's default. doctor has a hint against that value, so a fix must not turn it into the operator's own setting.
-void omit_default_purge_delay(ServerWords& options, const ReviewedBackend& backend);
 
 // Each function review_SUBJECT is defined in config_advice_SUBJECT.cc.
 void review_options(ConfigReview& review);

@@ -78,7 +78,7 @@ TEST_CASE("a proxy without settings is a sidecar that serves HTTP and ejects") {
     CHECK(config.haproxy.eject);
   }
   CHECK_FALSE(proxy("haproxy.eject = false").config().haproxy.eject);
-  CHECK_FALSE(Start{{"sidecar"}}.config().haproxy.eject);
+  CHECK(Start{{"sidecar"}}.config().haproxy.eject);
 }
 
 TEST_CASE("all of a proxy's state is in one directory, which suits its user") {

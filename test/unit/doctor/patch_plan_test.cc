@@ -237,9 +237,9 @@ TEST_CASE("a patch hands no request over that the new process would serve wrongl
          {"be_name if { stopping } { be_conn_free eq 0 }", "server next", "~shoal_serve_until", "~left:"});
 }
 
-TEST_CASE("a patch does not write the pool-purge-delay that its hint advises against") {
-  expect(plain + "  default-server maxconn 50\n", {"server_options", "~pool-purge-delay"});
-  expect(plain + "  default-server tcp-ut 5s\n", {"server-template", "~pool-purge-delay"});
+TEST_CASE("a patch keeps the default pool-purge-delay, unless the file has its own") {
+  expect(plain + "  default-server maxconn 50\n", {"server_options", "pool-purge-delay 100ms"});
+  expect(plain + "  default-server tcp-ut 5s\n", {"server-template", "pool-purge-delay 100ms"});
   expect(plain + "  server a a:1 pool-purge-delay 1m\n", {"server_options", "pool-purge-delay 1m"});
 }
 

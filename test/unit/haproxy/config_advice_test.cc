@@ -338,22 +338,6 @@ TEST_CASE("the examples in the packaged configuration have no finding") {
   check_cases({{text, ""}}, {"shoal", "api", "db"});
 }
 
-TEST_CASE("idle connections that may outlast a worker's get a hint") {
-  const auto hints = [](const std::string& text, const std::string& options) {
-    SidecarUse sidecar = sidecar_with({"shoal"});
-    sidecar.wants_hints = true;
-    sidecar.backends[0].server_options = options;
-    const std::vector<ConfigAdvice> found = advise_for(text, sidecar);
-    return std::count_if(found.begin(), found.end(), [](const ConfigAdvice& advice) { return advice.is_hint; });
-  };
-  for (const char* options : {"check", "pool-purge-delay 5s", "pool-purge-delay 5000"})
-    CHECK(hints(packaged(), options) == 1);
-  for (const char* options : {"pool-purge-delay 100ms", "pool-purge-delay 1m", "pool-max-conn 0", "proto h2"})
-    CHECK(hints(packaged(), options) == 0);
-  for (const char* line : {"option http-server-close", "option httpclose", "mode tcp"})
-    CHECK(hints(with(line), "check") == 0);
-}
-
 TEST_CASE("the words of default-server that added servers lack are named") {
   const Change own_options = [](SidecarUse& sidecar) { set_options(sidecar, "check inter 1s no-ssl"); };
   check_cases({

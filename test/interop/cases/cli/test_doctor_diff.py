@@ -140,12 +140,7 @@ def test_the_diff_of_a_file_alone_writes_nothing_and_brings_what_it_needs(scene)
     check(script.read_bytes() == pathlib.Path(ROOT, "packaging/hold.lua").read_bytes(), f"{script} is not hold.lua")
     check('default_backend = "web"' in path.with_name("shoal.toml").read_text(), "the settings name no backend")
     again = diff(path.parent, "haproxy.cfg")
-    check(again.returncode == 0 and re.search(rb"hint: .*idle connections", again.stderr), f"{again}")
-    check([finding["severity"] for finding in doctor(str(path))] == ["info"], "more than the hint is left")
-    settings = path.with_name("shoal.toml")
-    line = re.search(r"`(server_options = .*check.*)`", again.stderr.decode())[1]
-    settings.write_text(re.sub(r"(?m)^server_options = .*", line, settings.read_text()))
-    check(not doctor(str(path)), "the hint stays after it was followed")
+    check(again.returncode == 0 and not doctor(str(path)), f"something is left: {again}")
 
 
 @test(seconds=60)

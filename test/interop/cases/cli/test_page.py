@@ -103,7 +103,7 @@ def set_filter(browser, text):
 @test(seconds=120)
 def test_the_page_shows_each_servers_errors_with_a_plot(scene):
     port = free_port()
-    cluster = FailingBackend(scene, more={"http": {"bind": str(port)}})
+    cluster = FailingBackend(scene, more={"haproxy": {"eject": False}, "http": {"bind": str(port)}})
     cluster.set(100, "t2")
     with cluster.traffic():
         browser = browser_at(scene, port)

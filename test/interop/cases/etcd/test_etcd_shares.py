@@ -96,7 +96,7 @@ def test_commands_with_etcd_alone_reach_all_sidecars(scene):
 @test()
 def test_a_release_with_etcd_alone_is_rolled_back_or_completed(scene):
     cluster = etcd.Cluster(scene)
-    sidecar = proxy(scene, cluster.settings(), "proxy")
+    sidecar = proxy(scene, merged(cluster.settings(), {"haproxy": {"eject": False}}), "proxy")
     old = tagged_task(scene, cluster.settings(), "v1")
     wait_serving(1, sidecar)
     wait_listed(cluster, "proxy")

@@ -27,7 +27,7 @@ def check_ejects(cluster, mode=100):
 
 @test()
 def test_eject_lets_few_errors_through_and_brings_the_server_back(scene):
-    cluster = FailingBackend(scene)
+    cluster = FailingBackend(scene, more={})  # Ejection is on by default.
     with cluster.traffic() as traffic, concurrent.futures.ThreadPoolExecutor(8) as pool:
         traffic.wait(80)
         slow = [pool.submit(http_get, cluster.haproxy.http_port, "/slow", 20) for _ in range(8)]
@@ -121,7 +121,8 @@ def test_eject_sees_errors_that_were_retried_and_is_set_by_backend_while_running
     haproxy = scene.haproxy(pools=("other",), extra_backends=f"\nbackend {POOL} from shoal-http\n    retry-on 500\n"
                             f"\nfrontend retried\n    bind 127.0.0.1:{(port := free_port())}\n"
                             f"    default_backend {POOL}\n")
-    cluster = FailingBackend(scene, haproxy, more={"haproxy": {"backend": None, "default_backend": POOL}})
+    cluster = FailingBackend(scene, haproxy, more={"haproxy": {"backend": None, "default_backend": POOL,
+                                                               "eject": False}})
 
     def set_eject(value):
         with open(cluster.sidecar.config, "w", encoding="utf-8") as f:
@@ -167,7 +168,7 @@ def findings(shoal):
 @test()
 def test_eject_off_still_reports_a_server_that_fails_and_one_that_hangs(scene):
     port = free_port()
-    cluster = FailingBackend(scene, more={"http": {"bind": f"127.0.0.1:{port}"}})
+    cluster = FailingBackend(scene, more={"haproxy": {"eject": False}, "http": {"bind": f"127.0.0.1:{port}"}})
 
     def metric(name):
         return sample(metrics_at(port), name, backend=POOL)

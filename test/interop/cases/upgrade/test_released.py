@@ -9,10 +9,14 @@ import offer
 from rig import (ROOT, check, documents, offer_acme, offer_cluster, offer_options, offer_proxy, offer_shares,
                  offer_tokens, test)
 
+SERVER_OPTIONS = ("check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay {} "
+                  "observe layer4 error-limit 5 on-error mark-down")
 # These defaults were unsafe, and CHANGELOG.md says how to get the former behaviour.
 CLOSED = {"gossip.public_needs_key": {"false": "true"}, "task.listen": {"0.0.0.0:0": "0"},
           "gossip.allow": {"all addresses": "with a key, all addresses; without, private addresses, this host's and "
-                                            "the seeds'"}}
+                                            "the seeds'"},
+          "haproxy.eject": {"false": "true"},
+          "haproxy.server_options": {SERVER_OPTIONS.format("5s"): SERVER_OPTIONS.format("100ms")}}
 # This warning is gone, because shoal now prevents what it warned of.
 RETIRED_EVENTS = {"a route exposes the protected pages of another"}
 

@@ -38,7 +38,7 @@ class Cluster:
                                        slots=8 if mode == SLOTS else 0).add_global("nbthread 1")
         # `grace` delays the deletion of a failed server. It is long so that the deletion cannot hide a bug that leaves
         # the server in rotation.
-        settings = {"reconcile_interval": "500ms", "grace": "10m", **self._configure_haproxy()}
+        settings = {"reconcile_interval": "500ms", "grace": "10m", "eject": False, **self._configure_haproxy()}
         trust = {"trust": {"require_token": True, "dir": scene.path("trust")}} if self.has_tokens else {}
         self.sidecar = scene.sidecar(self.haproxy, start=False,
                                      more={**QUIET, **trust, "node.tags": {"zone": "here"}, "haproxy": settings})

@@ -38,9 +38,10 @@ class Rule(Feature):
 
 
 class Setting(Feature):
-    def __init__(self, setting, field, acts_on=(), not_in=None):
+    def __init__(self, setting, field, acts_on=(), not_in=None, off=None):
         """`setting` is a (key, value) in shoal's [haproxy] table. `field` is the model's matching (attribute,
-        value)."""
+        value). `off` is the value that turns the feature off, if that is not the default."""
+        self._off = off
         self._setting, self._field, self.acts_on, self.not_in = setting, field, acts_on, not_in or {}
 
     def turn_on(self, cluster):
@@ -48,7 +49,7 @@ class Setting(Feature):
         setattr(cluster.model, *self._field)
 
     def turn_off_in_settings(self, cluster):
-        cluster.change_settings(**{self._setting[0]: None})
+        cluster.change_settings(**{self._setting[0]: self._off})
         setattr(cluster.model, self._field[0], getattr(Model, self._field[0]))
 
 
@@ -98,7 +99,7 @@ FEATURES = {
     "share": Rule(0.75),
     "standby": Rule(1),
     "zones": Setting(("prefer", "zone"), ("prefers_zone", True)),
-    "eject": Setting(("eject", True), ("ejects", True), acts_on=("b", ERRING),
+    "eject": Setting(("eject", True), ("ejects", True), acts_on=("b", ERRING), off=False,
                      not_in={FILE: "reference/ejection.md: ejection needs mode runtime"}),
     "floor": Setting(("removal_floor", "75%"), ("floor", 0.75), acts_on=(SUBJECTS, UNHEALTHY)),
     "cookies": Cookies(),

@@ -12,13 +12,13 @@ from rig.clients import Traffic
 
 class Release:
     """A cluster with two HAProxies, their sidecars, and two tasks of version v1. HAProxy's retries of requests are
-    turned off, so that they cannot hide a failure."""
+    turned off, so that they cannot hide a failure. So is ejection, which would decide a rollout before its judge."""
 
     def __init__(self, scene, second=None):
         self.scene = scene
         self.proxies = [scene.haproxy(name=name, bare=True) for name in ("haproxy-a", "haproxy-b")]
-        self.sidecar = scene.sidecar(self.proxies[0], name="proxy-a")
-        more = merged({"gossip": {"join": [self.sidecar.gossip]}}, second)
+        self.sidecar = scene.sidecar(self.proxies[0], name="proxy-a", more={"haproxy": {"eject": False}})
+        more = merged({"gossip": {"join": [self.sidecar.gossip]}, "haproxy": {"eject": False}}, second)
         self.second = scene.sidecar(self.proxies[1], name="proxy-b", more=more)
         self.tasks = {}
         self.start("v1-a")
@@ -89,7 +89,7 @@ class BadCanary:
         self.port, self.task_port = free_port(), free_port()
         self.haproxy = scene.haproxy(balance="roundrobin")
         self.sidecar = scene.sidecar(self.haproxy, more={
-            **with_http(self.port), "haproxy": {"shares": [f"{POOL} {rule}"]}})
+            **with_http(self.port), "haproxy": {"shares": [f"{POOL} {rule}"], "eject": False}})
         with open(scene.path("new.mode"), "w", encoding="ascii") as f:
             f.write("100")
         self.old = scene.task(self.sidecar, "old", more={"node": {"tags": {"version": "v1"}}})

@@ -161,7 +161,9 @@ class Site:
             suffix = f"-{number + 1}" if number else ""
             haproxy, of_mode = _haproxy_for(scene, mode, name=f"haproxy{suffix}", tcp_pools=tcp, extra_backends=lines,
                                             pools=[name for name in names if name not in tcp])
-            own = {"haproxy": {"backend": None, "default_backend": names[0], "reconcile_interval": None, **of_mode},
+            # Ejection would often decide a rollout before the comparison of versions does, so tests turn it on.
+            own = {"haproxy": {"backend": None, "default_backend": names[0], "reconcile_interval": None,
+                               "eject": False, **of_mode},
                    "gossip": {**common["gossip"], "join": [sidecar.gossip for sidecar in self.sidecars] or None}}
             if zones:
                 own["haproxy"]["prefer"], own["node.tags"] = "zone", {"zone": zones[number % len(zones)]}

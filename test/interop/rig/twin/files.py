@@ -10,7 +10,7 @@ from rig import POOL, ROOT, check
 from rig.twin.table import DEFAULT_SERVER, FILE, INHERIT, PLAIN, RELOAD, SECOND, SLOTS, TASKS
 
 SECOND_TASK = "o"  # This is the name of the second backend's only task.
-# These options give fast health checks, and the same connection pool as shoal's default options. The configuration
+# These options give fast health checks, and a pool of connections as HAProxy's own defaults do. The configuration
 # under test (an Example from table.py) can override each of them.
 BASE_OPTIONS = ("check", "inter 300ms", "fastinter 100ms", "downinter 100ms", "rise 1", "fall 3",
                 "pool-max-conn -1", "pool-purge-delay 5s")
