@@ -196,11 +196,13 @@ std::string check_server_options(std::string_view said, std::string& clean) {
 }
 
 bool are_built_in(std::string_view clean) {
-  // `shoal config print` of 1.0.0 wrote this into users' files, where it has to keep yielding to `default-server`.
-  constexpr std::string_view kFormerDefault =
-      "check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 5s observe layer4 "
-      "error-limit 5 on-error mark-down";
-  return clean == find_setting("haproxy.server_options")->fallback || clean == kFormerDefault;
+  const std::string_view present = find_setting("haproxy.server_options")->fallback;
+  // `shoal config print` of 1.0.0 wrote its default into users' files, where it has to keep yielding to
+  // `default-server`. That default differed only in pool-purge-delay.
+  constexpr std::string_view kDelay = "100ms";
+  std::string former(present);
+  former.replace(former.find(kDelay), kDelay.size(), "5s");
+  return clean == present || clean == former;
 }
 
 std::string check_server_options_for(const Haproxy& settings, std::string_view clean, std::string_view backend) {
