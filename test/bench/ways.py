@@ -50,8 +50,7 @@ HEALTHY_SECONDS = 8
 LINGER_SECONDS = 2
 # Use the production gossip profile and log level instead of the test rig's.
 AS_USERS = {"gossip": {"profile": "lan", "members_max": 12000}, "log": {"level": "info"}}
-# Enable `eject`, which takes failing servers out of rotation, as packaging/systemd/sidecar.toml does. None restores
-# shoal's default for an interval that the test rig shortens.
+# None restores shoal's default for an interval that the test rig shortens. Earlier releases need `eject` to be set.
 AS_SHIPPED = {"haproxy": {"eject": True, "grace": None, "reconcile_interval": None}}
 STATUS = 17  # This is the index of the status column in `show stat`.
 
