@@ -20,7 +20,7 @@ WANTED = {
     "lib/systemd/system/shoal-proxy-cleanup.service",
     "lib/systemd/system/shoal-proxy.service",
     "lib/systemd/system/shoal-sidecar.service", "lib/systemd/system/shoal-task@.service",
-    "lib/systemd/system/shoal-task-user@.service", "share/shoal/task-user",
+    "lib/systemd/system/shoal-task-user@.service", "share/shoal/task-user", "share/shoal/task-user.awk",
 }
 # The program, which loses its search path, and what a static one brings.
 OF_THE_BUILD = {"bin/shoal", "share/doc/shoal/LICENSE.third-party"}

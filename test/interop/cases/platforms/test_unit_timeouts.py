@@ -26,6 +26,9 @@ def outlast_the_units_timeouts(machine):
             shutil.copy(library, root + library)
     for unit in pathlib.Path(PACKAGING, "systemd").glob("*.service"):
         shutil.copy(unit, f"{root}/usr/lib/systemd/system")
+    pathlib.Path(root, "usr/share/shoal").mkdir(exist_ok=True)
+    for script in pathlib.Path(PACKAGING, "systemd").glob("task-user*"):
+        shutil.copy(script, f"{root}/usr/share/shoal")
     machine.write("/etc/shoal/web.toml", toml_text(SETTINGS))
     machine.write(f"/etc/systemd/system/{UNIT}.service.d/short.conf", DROP_IN)
     machine.run("mkdir /srv/1 /srv/2 && ln -s 1 /srv/current && systemctl daemon-reload")
