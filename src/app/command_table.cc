@@ -25,6 +25,7 @@
 #include "app/commands/status.h"
 #include "app/commands/steer.h"
 #include "app/commands/token.h"
+#include "app/commands/unit.h"
 #include "app/commands/version.h"
 #include "app/commands/wait.h"
 #include "app/commands/weight.h"
@@ -70,6 +71,7 @@ constexpr std::array kCommands = {
     &config_command::kReference,
     &config_command::kCheckEnvironment,
     &install_command::kCommand,
+    &unit_command::kCommand,
     &help_command::kCommand,
     &help_command::kList,
     &version_command::kCommand,

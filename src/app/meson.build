@@ -11,7 +11,7 @@ commit_cc = vcs_tag(command: [meson.project_source_root() / 'packaging/release/c
   output: 'commit.cc', fallback: 'unknown')
 commit_lib = static_library('commit', commit_cc, implicit_include_directories: false, cpp_args: app_root)
 app_sources = files('build_info.cc', 'command_context.cc', 'command_settings.cc', 'command_table.cc', 'commands.cc',
-  'role_start.cc', 'started_shoal.cc', 'unit_environment.cc')
+  'role_start.cc', 'started_shoal.cc', 'unit_definition.cc', 'unit_environment.cc', 'unit_steps.cc')
 app_lib = static_library('app', app_sources, implicit_include_directories: false, cpp_args: app_root + version_args,
   link_with: commit_lib, dependencies: app_deps)
 app_dep = declare_dependency(link_with: app_lib, compile_args: app_root, dependencies: app_deps)

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "app/common/host_proxy.h"
 #include "config/environment_file.h"
 #include "config/limits.h"
 #include "reactor/fs/directory.h"
@@ -52,6 +53,10 @@ void UnitEnvironment::add_to(std::vector<std::string>& environment) {
   std::vector<std::string> added;
   added.reserve(variables_.size());
   for (const auto& [name, variable] : variables_) added.push_back(name + "=" + variable.value);
+  // The unit's own step sets this variable before the proxy starts.
+  if (unit_ == "shoal-proxy.service" && !reactor::owner_of(kPostponementFile)) {
+    added.push_back(std::string(kProtectionVariable).append("=").append(kProtectionOn));
+  }
   reactor::set_variables(environment, added);
 }
 

@@ -18,7 +18,7 @@ constexpr std::string_view kJoinSrv = "SHOAL_JOIN_SRV";
 /// What shoal gives its own children (task/worker_env, app/keeper/proxy_process), who may run `shoal` in their turn.
 /// A SHOAL_PORT without SHOAL_ADDR is somebody else's: a container link's, or meant as a setting.
 bool is_set_by_shoal(std::string_view name, std::span<const std::string> variables) {
-  if (name == "SHOAL_SUPERVISED") return true;
+  if (name == "SHOAL_SUPERVISED" || name.starts_with("SHOAL_UNIT_")) return true;  // See app/common/host_proxy.h.
   const auto has = [variables](std::string_view start) {
     return std::any_of(variables.begin(), variables.end(), [start](const auto& one) { return one.starts_with(start); });
   };

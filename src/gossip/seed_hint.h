@@ -57,7 +57,8 @@ enum class SeedFault : std::uint8_t {
     return has_token
                ? "the token is for another cluster, or has an old gossip key that no proxy has replaced; get a new "
                  "one from `shoal token`"
-               : "give both sides the same gossip.key, or set SHOAL_TOKEN if the cluster requires tokens";
+               : "if the proxy requires tokens, as the packaged one does, set SHOAL_TOKEN to what root gets from "
+                 "`shoal token --route ROUTE` on its host; otherwise give both sides the same gossip.key";
   }
   return "check that this is the gossip port of a member with the same gossip.key and gossip.label";
 }

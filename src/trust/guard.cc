@@ -8,6 +8,7 @@
 
 #include "announce/codec.h"
 #include "base/safe_text.h"
+#include "trust/unit_grants.h"
 #include "wire/messages.h"
 
 namespace shoal::trust {
@@ -74,6 +75,28 @@ void Guard::set_tags(Instant now, Bytes tags) {
   profile_.tags = as_text(tags);
   roster_.set_self(now, self_.name, self_.address, tags);
   on_profile_changed();
+}
+
+void Guard::replace_token(Instant now, Credential credential) {
+  SHOAL_ASSERT(succeeds(credential.grant, options_.credential.grant));
+  options_.credential = std::move(credential);
+  self_.grant = options_.credential.grant;
+  for (const PeerId id : roster_.proxies()) roster_.find(id)->has_former_token = true;
+  show_token(now);
+}
+
+void Guard::show_token(Instant now) {
+  for (const PeerId id : roster_.proxies()) {
+    const Peer& proxy = *roster_.find(id);
+    if (proxy.has_former_token && proxy.is_alive()) dialer_.hint(now, proxy.identity.address, {false, true, true});
+  }
+}
+
+bool Guard::has_shown_token() const {
+  return std::none_of(roster_.peers().begin(), roster_.peers().end(), [](const auto& row) {
+    const Peer& proxy = row.second;
+    return proxy.is_alive() && (proxy.has_former_token || proxy.told_version == 0);
+  });
 }
 
 void Guard::set_keys_mark(const announce::KeysMark& mark) {
@@ -160,6 +183,7 @@ void Guard::sweep(Instant now) {
     close(open_.begin()->first);
   }
   forget_outdated_refusals(now);
+  show_token(now);
   const serf::Members& rumours = host_.gossip();
   for (const Slot slot : rumours.slots()) invite(now, rumours[slot], false);
   for (const Endpoint& proxy : std::vector(ledger_.proxies())) {
@@ -446,17 +470,31 @@ void Guard::take_profile(Instant now, Peer& peer, const announce::PeerProfile& p
   if (is_first) on_profile_changed();  // Our tasks learn of the new proxy from our next profile.
 }
 
+/// A token that was made without a proxy is listed from its first use on, and so is a later grant of a token.
+void Guard::list_token(Instant now, const Grant& grant) {
+  const Ledger::Entry* const known = ledger_.find(grant.id);
+  if (!verifier_ || is_proxy(grant) || (known != nullptr && !succeeds(grant, known->grant))) return;
+  ledger_.put(grant);
+  on_ledger_changed(now);
+  std::vector<PeerId> replaced;
+  for (const auto& [id, peer] : roster_.peers()) {
+    if (peer.refusal.empty() && ledger_.is_replaced(peer.identity.grant)) replaced.push_back(id);
+  }
+  for (const PeerId id : replaced) {
+    Peer& peer = *roster_.find(id);
+    roster_.refuse(now, peer, verifier_->refusal_of(peer.identity.grant, true, host_.unix_seconds()));
+  }
+}
+
 void Guard::on_profile_query(Instant now, Session& session, const serf::QueryEvent& query) {
   const std::optional<announce::PeerProfile> profile = announce::decode_peer_profile(query.payload.view());
   if (!profile) return;
   const Grant& grant = session.other().grant;
-  // A token that was made without a proxy is listed from its first use on.
-  if (verifier_ && session.peer == 0 && !is_proxy(grant) && ledger_.find(grant.id) == nullptr) {
-    ledger_.put(grant);
-    on_ledger_changed(now);
-  }
   if (verifier_ && session.peer == 0 && !profile->seeds.empty()) seed_reports_[grant.id] = profile->seeds;
-  if (session.is_guest) return void(answer(query.ref, as_bytes(profile_for(nullptr))));
+  if (session.is_guest) {
+    list_token(now, grant);
+    return void(answer(query.ref, as_bytes(profile_for(nullptr))));
+  }
   Peer* peer = roster_.find(session.peer);
   if (peer == nullptr) {
     // The caller has proved its address only for the time of the welcome, and another task may have come there since.
@@ -465,7 +503,9 @@ void Guard::on_profile_query(Instant now, Session& session, const serf::QueryEve
     peer = roster_.add(session);
     if (peer == nullptr) return;
     peer->answered_at = session.used_at;
-    if (verifier_) peer->refusal = verifier_->refusal_of(grant, session.has_ticket, host_.unix_seconds());
+    if (verifier_)
+      peer->refusal = verifier_->refusal_of(peer->identity.grant, session.has_ticket, host_.unix_seconds());
+    list_token(now, grant);
     // The caller repeats its request until it has the response, which holds our profile.
     peer->told_version = profile_.version;
   }

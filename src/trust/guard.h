@@ -57,6 +57,10 @@ class Guard {
   /// The first call starts the Guard. Another name or address ends all sessions, because they are bound to both.
   void set_self(Instant now, std::string_view name, const Endpoint& address);
   void set_tags(Instant now, Bytes tags);
+  /// Opens new sessions with a later grant of this task's token. The present ones serve until then.
+  void replace_token(Instant now, Credential credential);
+  /// Returns true if every live proxy has taken the present token.
+  [[nodiscard]] bool has_shown_token() const;
   void set_keys_mark(const announce::KeysMark& mark);
   /// A task or a command tells the proxies its seeds (history.h), which they then have in take_seed_reports().
   void set_seeds(std::vector<std::uint32_t> digests) { profile_.seeds = std::move(digests); }
@@ -135,6 +139,8 @@ class Guard {
   void hint(Instant now, const Endpoint& address, Dialer::Hint hint);
   void invite(Instant now, const serf::Member& member, bool is_news);
   void sweep(Instant now);
+  void show_token(Instant now);
+  void list_token(Instant now, const Grant& grant);
   void forget_outdated_refusals(Instant now);
   [[nodiscard]] bool is_current(const Refusal& refusal) const;
 
@@ -158,7 +164,7 @@ class Guard {
   [[nodiscard]] std::string profile_for(Peer* peer);
   void take_profile(Instant now, Peer& peer, const announce::PeerProfile& profile);
 
-  const Options options_;
+  Options options_;
   Host& host_;
   Ledger& ledger_;
   std::optional<HelloVerifier> verifier_;

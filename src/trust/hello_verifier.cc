@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/utc.h"
+#include "trust/unit_grants.h"
 
 namespace shoal::trust {
 namespace {
@@ -80,7 +81,12 @@ std::string HelloVerifier::refusal_of(const Grant& grant, bool has_ticket, std::
   if (is_proxy(grant)) return {};
   const auto because = [&grant](const std::string& what) { return "the token " + id_text(grant.id) + " " + what; };
   if (grant.kind == Grant::Kind::kUnknown) return because("needs a newer proxy; update shoal there");
-  if (ledger_.is_revoked(grant.id)) return because("is revoked; get a new one from `shoal token`");
+  const bool is_revoked = ledger_.is_revoked(grant.id);
+  if (is_of_unit(grant) && (is_revoked || ledger_.is_replaced(grant))) {
+    return because(is_revoked ? "is revoked" : "was replaced") + "; for a new one, delete the unit's file in " +
+           std::string(kUnitsDirectory) + ", and restart the unit";
+  }
+  if (is_revoked) return because("is revoked; get a new one from `shoal token`");
   if (has_ticket || !has_expired(grant, unix_seconds)) return {};
   return because("has expired at " + std::string(utc_text(grant.expires_seconds, '-', ' ').view()) +
                  " UTC; get a new one from `shoal token`");

@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "base/saved_text.h"
 #include "base/words.h"
+#include "trust/unit_grants.h"
 
 namespace shoal::trust {
 namespace {
@@ -35,12 +36,14 @@ bool Ledger::put(const Grant& grant, std::int64_t revoked_seconds) {
   if (known == entries_.end()) {
     if (entries_.size() >= (revoked_seconds == 0 ? kTokensMax : 2 * kTokensMax)) return false;
     known = entries_.emplace(grant.id, Entry{grant}).first;
+  } else if (succeeds(grant, known->second.grant)) {
+    known->second.grant = grant;
   } else if (revoked_seconds == 0 || known->second.revoked_seconds != 0) {
     return true;
   }
   Entry& entry = known->second;
   by_change_.erase(entry.change);
-  entry.revoked_seconds = revoked_seconds;
+  if (entry.revoked_seconds == 0) entry.revoked_seconds = revoked_seconds;
   entry.change = ++changes_;
   by_change_.emplace(entry.change, grant.id);
   if (revoked_seconds != 0) ++revocations_;
@@ -55,6 +58,11 @@ void Ledger::set_barred(std::set<TokenId> ids) {
 bool Ledger::is_revoked(TokenId id) const {
   const Entry* const entry = find(id);
   return barred_.contains(id) || (entry != nullptr && entry->revoked_seconds != 0);
+}
+
+bool Ledger::is_replaced(const Grant& grant) const {
+  const Entry* const entry = find(grant.id);
+  return entry != nullptr && is_of_unit(grant) && succeeds(entry->grant, grant);
 }
 
 bool Ledger::has_revoked_tokens() const {

@@ -1,8 +1,8 @@
 // Ledger holds the tokens that a proxy knows, and says which of them are revoked. A token is valid without being in the
 // ledger, so the ledger only serves to list tokens and to revoke them.
 //
-// Entries are only ever added or revoked, so the ledgers of several proxies converge in whatever order they merge. The
-// file and the messages between proxies use the same lines:
+// An entry is only ever added, revoked or given a later grant (unit_grants.h), so the ledgers of several proxies
+// converge in whatever order they merge. The file and the messages between proxies use the same lines:
 //
 //   # shoal tokens 1
 //   token CQcAAAAAAAAAEAEaA3dlYg 0            the grant in base64, and the Unix time of its revocation or 0
@@ -40,11 +40,14 @@ class Ledger {
     std::uint64_t last_change = 0;
   };
 
-  /// Adds a token, or revokes it if `revoked_seconds` is not 0. Returns false if the ledger has no room.
+  /// Adds a token or its later grant, and revokes it if `revoked_seconds` is not 0. Returns false if the ledger has no
+  /// room.
   bool put(const Grant& grant, std::int64_t revoked_seconds = 0);
   /// Sets the ids that the setting trust.revoked names. They are neither saved nor sent to other proxies.
   void set_barred(std::set<TokenId> ids);
   [[nodiscard]] bool is_revoked(TokenId id) const;
+  /// Returns true if this is the grant of a unit that has since used a later one.
+  [[nodiscard]] bool is_replaced(const Grant& grant) const;
   [[nodiscard]] bool has_revoked_tokens() const;
   [[nodiscard]] const Entry* find(TokenId id) const;
   [[nodiscard]] const std::map<TokenId, Entry>& entries() const { return entries_; }

@@ -16,6 +16,7 @@ trust_sources = files(
   'sessions.cc',
   'token.cc',
   'token_report.cc',
+  'unit_grants.cc',
 )
 trust_deps = [base_dep, route_dep, share_dep, wire_dep, swim_dep, serf_dep, announce_dep, admin_dep]
 trust_lib = static_library('trust', trust_sources, implicit_include_directories: false, cpp_args: trust_root,

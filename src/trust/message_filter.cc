@@ -18,6 +18,7 @@
 #include "route/claims.h"
 #include "route/proposal.h"
 #include "trust/queries.h"
+#include "trust/unit_grants.h"
 #include "wire/messages.h"
 
 namespace shoal::trust {
@@ -89,7 +90,9 @@ std::string task_tags(Bytes tags, const Grant& grant, const Options& options) {
 std::string objection_to(const Grant& grant, std::string_view backend, const route::Declaration& routes) {
   const route::Claims claims = route::claims_of(routes);
   const auto lacks = [&](const std::string& what) {
-    return what + " is not in the token " + id_text(grant.id) + "; get a token from " + token_command(backend, claims);
+    return what + " is not in the token " + id_text(grant.id) +
+           (is_of_unit(grant) ? "; name it in the unit's settings file, and run `systemctl reload` for the unit"
+                              : "; get a token from " + token_command(backend, claims));
   };
   for (const route::ClaimedRoute& claimed : claims.routes) {
     if (allows_route(grant, claimed.route)) continue;

@@ -4,6 +4,7 @@
 
 #include "trust/dialer.h"
 #include "trust/message_filter.h"
+#include "trust/unit_grants.h"
 
 namespace shoal::trust {
 namespace {
@@ -187,6 +188,8 @@ Peer* Roster::add(Session& session) {
     if (peer->is_proxy()) proxies_.insert(peer->id);
     quota_.add(identity.grant.id);
   }
+  if (succeeds(identity.grant, peer->identity.grant)) peer->identity.grant = identity.grant;
+  peer->has_former_token = false;
   sessions_.erase(peer->sessions[1]);
   peer->sessions = {session.id(), peer->sessions[0]};
   session.peer = peer->id;

@@ -44,6 +44,7 @@ struct Peer {
   bool is_replaced = false;  // True if another process has proved that it is at the peer's address.
   // True if the process at the peer's address has said that it does not know the peer's newest session.
   bool is_disowned = false;
+  bool has_former_token = false;  // True if our newest session with the peer is from before Guard::replace_token().
   Instant status_since{};
 
   std::uint64_t told_version = 0;              // The peer has acknowledged this version of our profile.

@@ -19,9 +19,13 @@ std::vector<IpAddress> host_addresses() {
 
 config::Loaded load_for_host(config::Sources sources) {
   config::Loaded loaded = config::load(sources);
-  const TrustSettings trust(loaded);
-  sources.implied = trust.implied();
-  if (!sources.implied.empty()) loaded = config::load(sources);
+  std::vector<config::Given> implied = defaults_of_packaged_proxy(sources, loaded);
+  sources.implied = implied;
+  if (!implied.empty()) loaded = config::load(sources);
+  const TrustSettings trust(sources, loaded);
+  implied.insert(implied.end(), trust.implied().begin(), trust.implied().end());
+  sources.implied = implied;
+  if (!trust.implied().empty()) loaded = config::load(sources);
   if (loaded.errors.empty() && trust.is_local()) {
     sources.is_local = true;
     // The token's proxy is on loopback, so load again with node.local, which binds gossip there too. If that conflicts

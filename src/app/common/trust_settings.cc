@@ -5,10 +5,11 @@
 #include <cerrno>
 #include <utility>
 
+#include "app/common/host_proxy.h"
 #include "base/base64.h"
 #include "base/saved_text.h"
+#include "base/variables.h"
 #include "base/words.h"
-#include "config/task_backends.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "reactor/fs/directory.h"
@@ -92,9 +93,24 @@ void add_warning(Loaded& loaded, const config::Problem& warning) {
 
 }  // namespace
 
-TrustSettings::TrustSettings(const Loaded& loaded) {
+std::vector<Given> defaults_of_packaged_proxy(const config::Sources& sources, const Loaded& loaded) {
+  const config::Config& config = loaded.config;
+  if (variable_in(sources.environment, kProtectionVariable) != kProtectionOn || !serves_only_this_machine(config) ||
+      loaded.is_given("trust.require_token") || config.trust.reports_only) {
+    return {};
+  }
+  std::vector<Given> out = {{config::find_setting("trust.require_token"), {}, {"true"}, {}, true}};
+  // The gossip key that comes with the tokens would otherwise open gossip to other machines.
+  if (config.gossip.is_loopback_by_default) {
+    out.push_back({config::find_setting("gossip.bind"), {}, {"127.0.0.1"}, {}, true});
+  }
+  return out;
+}
+
+TrustSettings::TrustSettings(const config::Sources& sources, const Loaded& loaded) {
   if (loaded.config.role != Role::kSidecar) read_token(loaded);
   if (loaded.config.role != Role::kTask) read_secrets(loaded);
+  if (!source_ && secrets_.empty() && errors_.empty() && loaded.errors.empty()) take_roots_token(sources, loaded);
   if (loaded.config.role != Role::kSidecar || !loaded.config.trust.is_on()) return;
   if (errors_.empty()) check_secrets(loaded.config.trust);
   imply_keyring(loaded);
@@ -123,6 +139,37 @@ void TrustSettings::read_token(const Loaded& loaded) {
     if (!bytes.ok()) return refuse(source, "cannot be read: " + bytes.error().message);
     token_ = text_from_file(bytes.value());
   }
+  use_token(loaded, true);
+}
+
+void TrustSettings::take_roots_token(const config::Sources& sources, const Loaded& loaded) {
+  const bool is_task = loaded.config.role == Role::kTask;
+  const std::uint16_t port = local_proxy_port(loaded.config);
+  if (is_task) token_ = variable_in(sources.environment, kHeldTokenVariable);
+  config::Origin origin{config::Origin::Kind::kEnvironment, kHeldTokenVariable};
+  if (token_.empty()) {
+    const bool runs_task = is_task && sources.role_needed;
+    const bool joins_as_command = !sources.role_needed && !loaded.config.role && loaded.is_given("gossip.join");
+    if (!sources.is_root || port == 0 || (!runs_task && !joins_as_command) || !is_packaged_proxy_in_use()) return;
+    const Result<HostProxy> proxy = host_proxy_at(port);
+    if (!proxy.ok() || proxy.value().secrets.empty()) return;
+    if (joins_as_command) {
+      for (const std::string& secret : proxy.value().secrets) secrets_.emplace_back(secret.begin(), secret.end());
+      if (!has_own_key(loaded)) imply("gossip.key", {base64_text(as_bytes(proxy.value().way.gossip_key))}, {});
+      return imply("gossip.label", {proxy.value().way.label}, {});
+    }
+    const Result<std::string> made = token_of_roots_task(loaded.config.task, proxy.value());
+    if (!made.ok()) return errors_.push_back({{}, "task.route", made.error().message});
+    token_ = made.value();
+    origin = {config::Origin::Kind::kFile, record_path_of(port)};
+  }
+  source_ = Given{config::find_setting("trust.token"), {}, {token_}, origin};
+  // This token was made from the settings, and may still have the routes from before a reload.
+  use_token(loaded, false);
+}
+
+void TrustSettings::use_token(const Loaded& loaded, bool implies_service) {
+  const Given& source = *source_;
   const Result<trust::Token> token = trust::parse_token(token_);
   if (!token.ok()) return refuse(source, token.error().message);
   const trust::Grant& grant = token.value().credential.grant;
@@ -137,7 +184,7 @@ void TrustSettings::read_token(const Loaded& loaded) {
     remembered_proxies_ = remembered->proxies;
   }
   imply_way(loaded, way);
-  if (is_task) imply_service(loaded, grant);
+  if (is_task && implies_service) imply_service(loaded, grant);
 }
 
 void TrustSettings::imply_way(const Loaded& loaded, const trust::Way& way) {
@@ -255,10 +302,14 @@ void refuse_forgotten_requirement(Loaded& loaded) {
 }
 
 std::string objection_of_token(const config::Config& config) {
-  const std::optional<trust::Grant> grant = own_grant(config.trust);
-  if (!grant || !config.gossip.enabled) return {};
-  for (const config::TaskBackend& backend : backends_of(config.task)) {
-    std::string objection = trust::objection_to(*grant, backend.pool, backend.routes);
+  return config.gossip.enabled ? objection_of_token(config.trust.token, backends_of(config.task)) : "";
+}
+
+std::string objection_of_token(std::string_view token, const std::vector<config::TaskBackend>& backends) {
+  const Result<trust::Token> parsed = trust::parse_token(token);
+  if (!parsed.ok()) return {};
+  for (const config::TaskBackend& backend : backends) {
+    std::string objection = trust::objection_to(parsed.value().credential.grant, backend.pool, backend.routes);
     if (!objection.empty()) return objection;
   }
   return {};
@@ -296,22 +347,23 @@ Result<trust::RootSecrets> prepare_secrets(const config::Config& config) {
   return load_or_make_secrets(settings);
 }
 
+Result<trust::RootSecrets> existing_secrets(const config::Trust& settings) {
+  if (!settings.secrets.empty() || !is_there(secret_path(settings))) return given_secrets(settings);
+  const Result<Secrets> read = secrets_in_file(secret_path(settings));
+  if (!read.ok()) return Error{read.error().code, secret_path(settings) + " " + read.error().message};
+  return as_roots(read.value());
+}
+
 Result<trust::RootSecrets> load_or_make_secrets(const config::Trust& settings) {
-  trust::RootSecrets roots = given_secrets(settings);
-  if (roots.empty()) {
-    if (!is_there(secret_path(settings))) {
-      static_cast<void>(reactor::make_directories(settings.dir, 0700));
-      wire::Digest secret{};
-      reactor::fill_with_entropy(secret);
-      const Result<void> saved =
-          reactor::replace_file(secret_path(settings), base64_text(secret) + "\n", kSecretFileMode);
-      if (!saved.ok()) return unusable_dir(saved);
-    }
-    const Result<Secrets> read = secrets_in_file(secret_path(settings));
-    if (!read.ok()) return Error{read.error().code, secret_path(settings) + " " + read.error().message};
-    roots = as_roots(read.value());
+  if (settings.secrets.empty() && !is_there(secret_path(settings))) {
+    static_cast<void>(reactor::make_directories(settings.dir, 0700));
+    wire::Digest fresh{};
+    reactor::fill_with_entropy(fresh);
+    const std::string secret(reactor::environment_variable(kFirstSecretVariable).value_or(base64_text(fresh)));
+    const Result<void> saved = reactor::replace_file(secret_path(settings), secret + "\n", kSecretFileMode);
+    if (!saved.ok()) return unusable_dir(saved);
   }
-  return roots;
+  return existing_secrets(settings);
 }
 
 Result<void> prepare_keyring(const config::Config& config, const trust::RootSecrets& roots, trust::History& history,

@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "config/load.h"
+#include "config/task_backends.h"
 #include "trust/history.h"
 #include "trust/token.h"
 
@@ -23,8 +24,8 @@ namespace shoal::app {
 
 class TrustSettings {
  public:
-  /// `loaded` is the result of loading the settings without implied().
-  explicit TrustSettings(const config::Loaded& loaded);
+  /// `loaded` is the result of loading `sources`, which lack implied().
+  TrustSettings(const config::Sources& sources, const config::Loaded& loaded);
 
   [[nodiscard]] const std::vector<config::Given>& implied() const { return implied_; }
   /// Returns true if a task's token leads only to this host, so that the task should keep to loopback.
@@ -34,6 +35,9 @@ class TrustSettings {
 
  private:
   void read_token(const config::Loaded& loaded);
+  /// Takes what root has made for a unit that has no token of its own, or makes it for a process of root's.
+  void take_roots_token(const config::Sources& sources, const config::Loaded& loaded);
+  void use_token(const config::Loaded& loaded, bool implies_service);
   void imply_way(const config::Loaded& loaded, const trust::Way& way);
   void imply_service(const config::Loaded& loaded, const trust::Grant& grant);
   void read_secrets(const config::Loaded& loaded);
@@ -51,6 +55,11 @@ class TrustSettings {
   bool is_local_ = false;
 };
 
+/// Returns the defaults with which a packaged proxy requires tokens, if it serves only this machine and its owner has
+/// not chosen otherwise.
+[[nodiscard]] std::vector<config::Given> defaults_of_packaged_proxy(const config::Sources& sources,
+                                                                    const config::Loaded& loaded);
+
 // The functions below take settings that TrustSettings has completed.
 
 /// Adds an error if a proxy or sidecar has lost --require-token. It would serve none of its tasks, and trust any other
@@ -60,6 +69,8 @@ void refuse_forgotten_requirement(config::Loaded& loaded);
 [[nodiscard]] std::optional<trust::Grant> own_grant(const config::Trust& settings);
 /// Returns the secrets that the settings give, which may be none.
 [[nodiscard]] trust::RootSecrets given_secrets(const config::Trust& settings);
+/// Returns a proxy's given or saved secrets, which are none before its first start.
+[[nodiscard]] Result<trust::RootSecrets> existing_secrets(const config::Trust& settings);
 /// Returns a proxy's secrets. At its first start, this makes the secret if it is not given.
 [[nodiscard]] Result<trust::RootSecrets> load_or_make_secrets(const config::Trust& settings);
 /// Is like load_or_make_secrets(), and also records whether the proxy requires tokens.
@@ -82,5 +93,6 @@ void withhold_operators_rights(const config::Loaded& loaded, std::vector<std::st
 
 /// Says which of a task's routes or backends its token does not allow, or returns an empty string.
 [[nodiscard]] std::string objection_of_token(const config::Config& config);
+[[nodiscard]] std::string objection_of_token(std::string_view token, const std::vector<config::TaskBackend>& backends);
 
 }  // namespace shoal::app

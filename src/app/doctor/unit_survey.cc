@@ -1,8 +1,12 @@
 #include "app/doctor/unit_survey.h"
 
+#include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <utility>
 
+#include "app/common/host_proxy.h"
+#include "config/environment_file.h"
 #include "config/limits.h"
 #include "doctor/shared_secrets.h"
 #include "reactor/fs/directory.h"
@@ -30,11 +34,35 @@ UnitSurvey::UnitSurvey() {
   units_ = doctor::parse_units(result.output);
   const Duration now = reactor::Loop().now() - Instant{};  // The loop and systemd both use CLOCK_MONOTONIC.
   findings_ = doctor::unit_findings(units_, std::chrono::duration_cast<std::chrono::microseconds>(now).count());
+  check_protection();
   check_variables("shoal");
   for (const doctor::Unit& unit : units_) {
     // The files of shoal-task@web and shoal-proxy are web.env and proxy.env.
     const std::size_t at = unit.name.find('@');
     check_variables(unit.name.substr((at != std::string::npos ? at : unit.name.find('-')) + 1));
+  }
+}
+
+void UnitSurvey::check_protection() {
+  const auto is_proxy = [](const doctor::Unit& unit) { return unit.name == "shoal-proxy" && unit.main_pid > 0; };
+  if (std::none_of(units_.begin(), units_.end(), is_proxy)) return;
+  const Result<std::string> bytes = reactor::read_file(variables_path_of("shoal-proxy.service"), config::kFileBytesMax);
+  if (!bytes.ok() && bytes.error().code != ENOENT) return;  // Only root can read the file.
+  auto variables = config::parse_environment_file(bytes.ok() ? bytes.value() : "").variables;
+  const std::string& protection = variables[kProtectionVariable].value;
+  if (protection == kProtectionOn) return;
+  admin::Finding& finding = findings_.emplace_back(
+      admin::Finding{"shoal-proxy", "it requires no tokens", "any task can take another's routes, or stop its tasks",
+                     "if the services do not trust each other, see docs/security.md", admin::kInfo});
+  if (protection == kProtectionOff) return;
+  finding.severity = admin::kWarning;
+  if (protection == kProtectionPostponed) {
+    finding.seen = "it requires no tokens yet, because tasks from before the upgrade have none";
+    finding.fix = "reboot, or run `rm -f " + std::string(kPostponementFile) +
+                  "; systemctl try-restart shoal-proxy 'shoal-task@*'`, which interrupts the services";
+  } else {
+    finding.seen = "it has started without the step that gives this machine's tasks their tokens";
+    finding.fix = "restart it; if the unit is a copy, add the lines with `__unit` and `shoal-units` of the shipped one";
   }
 }
 

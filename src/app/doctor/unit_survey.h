@@ -24,6 +24,8 @@ class UnitSurvey {
   void name_units(std::vector<admin::Finding>& findings) const { doctor::name_units(unit_of_node_, findings); }
 
  private:
+  /// Reports a packaged proxy that does not keep its tasks apart.
+  void check_protection();
   void check_variables(const std::string& name);
 
   std::vector<doctor::Unit> units_;

@@ -5,6 +5,7 @@
 
 #include "app/common/trust_settings.h"
 #include "reactor/system.h"
+#include "trust/unit_grants.h"
 
 namespace shoal::app {
 namespace {
@@ -81,6 +82,20 @@ void TrustDriver::on_settings_changed() {
   if (file_ == nullptr) return;
   const std::vector<std::uint64_t>& ids = config_.trust.revoked;
   change_ledger([&ids](trust::Ledger& ledger) { ledger.set_barred({ids.begin(), ids.end()}); });
+}
+
+bool TrustDriver::is_own_token(std::string_view token) const {
+  const Result<trust::Token> parsed = trust::parse_token(token);
+  return parsed.ok() && parsed.value().credential.grant.id == guard_->options().credential.grant.id;
+}
+
+bool TrustDriver::take_token(std::string_view token) {
+  const Result<trust::Token> parsed = trust::parse_token(token);
+  if (!parsed.ok() || !trust::succeeds(parsed.value().credential.grant, guard_->options().credential.grant))
+    return false;
+  log_.info("a token is in use", {{"token", trust::id_text(parsed.value().credential.grant.id)}});
+  drive([&parsed](trust::Guard& guard, Instant now) { guard.replace_token(now, parsed.value().credential); });
+  return true;
 }
 
 void TrustDriver::close() {

@@ -37,6 +37,10 @@ class TrustDriver final : private trust::Host {
   void on_node_started();
   void on_settings_changed();
   void close();
+  /// Returns true if `token` is this process's token, with whichever of its grants (trust/unit_grants.h).
+  [[nodiscard]] bool is_own_token(std::string_view token) const;
+  /// Goes on with `token` if that is a later grant of this process's token, and returns true then.
+  bool take_token(std::string_view token);
   void set_server_tokens(ServerTokens tokens) { server_tokens_ = std::move(tokens); }
   /// `quota` counts the servers of each token, and must outlive this object's use.
   void set_server_quota(const Quota& quota) { server_quota_ = &quota; }

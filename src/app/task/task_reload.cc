@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "app/common/host_proxy.h"
 #include "app/common/trust_settings.h"
 #include "base/variables.h"
 #include "config/changes.h"
@@ -16,6 +17,9 @@ namespace {
 
 // systemd sends one reload at a time, so only a script can reach this limit.
 constexpr std::size_t kReloadsWaitingMax = 8;
+// A proxy that takes no new token within this time is taken to be down. The proposal of the routes then reports that.
+constexpr Duration kTokenShowingWait = 5s;
+constexpr Duration kTokenShowingPoll = 10ms;
 
 /// Returns true if `wanted` has a protection that `serving` may lack.
 bool has_new_protection(const RouteChange::Backends& wanted, const RouteChange::Backends& serving) {
@@ -72,8 +76,22 @@ void TaskReload::follow() {
     routes[i].routes = route::with_added_protection(routes[i].routes, read[i].routes);
   }
   routes_.follow(routes, step_ != Step::kProtects && !task_.settings.is_undecided());
+  narrow_token();
   // The request may have waited for a renewal that has just ended. Its answer must not come in the middle of an event.
   if (step_ == Step::kWaits && !task_.is_renewing() && !is_changing_routes()) timer_.at(parts_.loop.now());
+}
+
+void TaskReload::narrow_token() {
+  if (next_token_.empty() || is_busy() || is_changing_routes() || task_.settings.is_undecided()) return;
+  // After a failed reload, the task is back at routes that this token lacks.
+  if (objection_of_token(next_token_, routes_.announced()).empty()) task_.gossip.trust()->take_token(next_token_);
+  next_token_.clear();
+}
+
+bool TaskReload::keeps_token() const {
+  const std::string& token = wanted_.config.trust.token;
+  return token == parts_.config.trust.token ||
+         (task_.gossip.trust() != nullptr && task_.gossip.trust()->is_own_token(token));
 }
 
 void TaskReload::advance() {
@@ -89,6 +107,13 @@ bool TaskReload::take_step() {
   }
   switch (step_) {
     case Step::kLoads: load(); return true;
+    case Step::kShowsToken:
+      if (!task_.gossip.trust()->guard().has_shown_token() && parts_.loop.now() < shows_token_until_) {
+        timer_.at(parts_.loop.now() + kTokenShowingPoll);
+        return false;
+      }
+      load();
+      return true;
     case Step::kWaits:
       if (task_.is_renewing() || is_changing_routes()) return false;
       load();  // The file may have changed again meanwhile.
@@ -130,6 +155,12 @@ void TaskReload::load() {
     return answer(std::move(refusal));
   }
   if (!wanted_.errors.empty()) return apply();
+  TrustDriver* const trust = task_.gossip.started() ? task_.gossip.trust() : nullptr;
+  if (trust != nullptr && trust->take_token(wanted_.config.trust.token)) {
+    step_ = Step::kShowsToken;
+    shows_token_until_ = parts_.loop.now() + kTokenShowingWait;
+    return;
+  }
   proposed_ = routes_after(task_.file.in_force(), wanted_);
   if (proposed_ != backends_of(wanted_.config.task) && lacks_wanted_protection()) {
     return answer({"its new auth or allow needs a restart, because its services have changed too", "restart the task"});
@@ -164,7 +195,7 @@ TaskReload::Result TaskReload::objection() const {
   const std::string& backend = parts_.config.task.services.front().backends.front();
   const std::string& new_backend = wanted_.config.task.services.front().backends.front();
   if (new_backend != backend && !backend.empty() && !wanted_.is_given("task.backend") &&
-      !wanted_.is_given("task.service") && wanted_.config.trust.token == parts_.config.trust.token) {
+      !wanted_.is_given("task.service") && keeps_token()) {
     return {"its backend would change from `" + backend + "`, because task.backend is not set",
             "set task.backend = " + config::in_quotes(backend) +
                 " and reload again; a restart under another name would fail requests until the new worker is ready"};
@@ -188,8 +219,11 @@ TaskReload::Result TaskReload::objection() const {
 std::vector<std::string> TaskReload::keys_for_restart() const {
   const config::Loaded& in_force = task_.file.in_force();
   std::vector<std::string> keys = changes_between(in_force, wanted_).for_restart;
-  if (task_.gossip.encrypts_with(wanted_.config.gossip.key)) std::erase(keys, "gossip.key");
-  if (keys.empty() && wanted_.config.trust.token != in_force.config.trust.token) keys.emplace_back("trust.token_file");
+  // A key that comes from the token needs no restart, because the task follows its proxies' keys.
+  const config::Given* const key = wanted_.value_of("gossip.key");
+  const bool has_tokens_key = key != nullptr && key->is_implied && keeps_token();
+  if (has_tokens_key || task_.gossip.encrypts_with(wanted_.config.gossip.key)) std::erase(keys, "gossip.key");
+  if (keys.empty() && !keeps_token()) keys.emplace_back("trust.token_file");
   return keys;
 }
 
@@ -207,6 +241,7 @@ void TaskReload::apply() {
   if (wanted_.errors.empty()) {
     result_.applied = changes_between(task_.file.in_force(), wanted_).taken;
     last_read_ = proposed_;
+    if (task_.gossip.trust() != nullptr) next_token_ = variable_in(wanted_.config.worker.inherited, kNextTokenVariable);
     describe_variables();
   }
   refusal_.clear();

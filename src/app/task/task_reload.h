@@ -66,12 +66,16 @@ class TaskReload {
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
 
  private:
-  enum class Step : std::uint8_t { kLoads, kWaits, kProposes, kProtects };
+  enum class Step : std::uint8_t { kLoads, kShowsToken, kWaits, kProposes, kProtects };
 
   void advance();
   /// Returns false if the first request has to wait.
   [[nodiscard]] bool take_step();
   void load();
+  /// Returns true if the wanted settings have the task's token, although perhaps for other routes.
+  [[nodiscard]] bool keeps_token() const;
+  /// Gives up the routes that the token has allowed only for the time of a reload.
+  void narrow_token();
   [[nodiscard]] Result objection() const;
   [[nodiscard]] std::vector<std::string> keys_for_restart() const;
   [[nodiscard]] bool lacks_wanted_protection() const;
@@ -89,8 +93,10 @@ class TaskReload {
   std::deque<Request> requests_;
   RouteChange::Backends last_read_;  // The last applied reload has brought these routes, even if it has failed.
   std::string refusal_;
-  // The next four members belong to the first request.
+  std::string next_token_;  // This token allows only the routes in `last_read_`. It is empty once the task has it.
+  // The next five members belong to the first request.
   Step step_ = Step::kLoads;
+  Instant shows_token_until_{};
   config::Loaded wanted_;
   RouteChange::Backends proposed_;
   Result result_;

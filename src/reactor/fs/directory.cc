@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -55,7 +56,29 @@ std::optional<struct stat> status_of(const std::string& path) {
   });
 }
 
+bool is_way_of_root(const std::string& path, int& links_left) {
+  for (std::size_t end = 0; end != std::string::npos;) {
+    end = path.find('/', end + 1);
+    const std::string part = path.substr(0, end);
+    if (const std::string target = link_target(part); !target.empty()) {
+      const std::string base = target.starts_with('/') ? "" : part.substr(0, part.rfind('/') + 1);
+      if (--links_left < 0 || !is_way_of_root(base + target, links_left)) return false;
+    }
+    const std::optional<struct stat> info = status_of(part);
+    if (!info) return true;
+    // If the file has an access control list, the group's bits show what the users in that list may do at most.
+    const bool is_group_root = info->st_gid == 0 && ::getxattr(part.c_str(), "system.posix_acl_access", nullptr, 0) < 0;
+    if (info->st_uid != 0 || (info->st_mode & (is_group_root ? S_IWOTH : S_IWOTH | S_IWGRP)) != 0) return false;
+  }
+  return true;
+}
+
 }  // namespace
+
+bool can_only_root_change(const std::string& path) {
+  int links_left = 40;  // Linux follows no more than these.
+  return is_way_of_root(path.starts_with('/') ? path : real_path(".") + "/" + path, links_left);
+}
 
 Result<std::vector<std::string>> regular_files_in(const std::string& directory, std::size_t entries_max) {
   return guarded_entries(directory, entries_max, S_IFREG);

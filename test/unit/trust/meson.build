@@ -14,6 +14,7 @@ unit_trust_sources = files(
   'message_filter_test.cc',
   'sessions_test.cc',
   'token_test.cc',
+  'unit_grants_test.cc',
 )
 test('unit-trust', executable('unit-trust', unit_trust_sources, link_with: doctest_main,
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: trust_dep), timeout: 120, suite: 'unit')

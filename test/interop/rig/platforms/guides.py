@@ -97,9 +97,13 @@ def as_worker(machine, name, command, fails=None):
     return done.stdout + done.stderr
 
 
+def saved_token(machine, name):
+    return machine.says(f"sed -n s/^SHOAL_UNIT_TOKEN=//p /var/lib/shoal-units/shoal-task@{name}.service.env")
+
+
 def check_kept_apart(machine, name, other):
     """Checks that the worker of the service `name` can read no token, and cannot drain the service `other`."""
-    found = as_worker(machine, name, "cat /proc/[0-9]*/environ /etc/shoal/*.env")
+    found = as_worker(machine, name, "cat /proc/[0-9]*/environ /etc/shoal/*.env /var/lib/shoal-units/*")
     check("SHOAL_PORT=" in found, f"the worker of {name} cannot even read its own environment: {found}")
     check("shoal1_" not in found, f"the worker of {name} can read a token")
 
@@ -112,7 +116,7 @@ def check_kept_apart(machine, name, other):
     as_worker(machine, name, f"shoal status {own}", fails=False)
     proxy_socket = re.search(r"@shoal/sidecar\S+|/run/shoal/\S+", machine.says("ss -Hxl"))[0]
     # The last way gives the worker its own token, as if that had leaked.
-    token = machine.says(f"cat /etc/shoal/{name}.env")
+    token = f"SHOAL_TOKEN={saved_token(machine, name)}"
     for command in (f"shoal drain {node} {own}", f"shoal drain {node} --control-socket {socket_of(other)}",
                     f"shoal drain {node} --control-socket {proxy_socket}",
                     f"{token} shoal drain {node} --join 127.0.0.1"):
@@ -122,14 +126,10 @@ def check_kept_apart(machine, name, other):
 
 
 def follow_security(machine):
-    """Follows docs/security.md, and then gives a second service a token of its own, as the guide advises."""
+    """Follows docs/security.md on a machine that has followed docs/proxy.md."""
     for block, expected in documents.steps_of("docs/security.md"):
         is_refused = expected and expected.text.startswith("shoal: ")
         run_step(machine, f"! {{ {block.text}}} 2>&1" if is_refused else block.text, expected)
-    second = Bystander(machine, has_token=True)
     check_kept_apart(machine, "web", bystander.NAME)
     check_kept_apart(machine, bystander.NAME, "web")
-    machine.run("systemctl reload shoal-task@web")
-    second.check()
-    check(machine.says("curl -fs -H 'Host: app.example.com' http://localhost/") == "hello", "the guide's service")
-    machine.run("shoal doctor")
+    machine.run("curl -fsS --retry 10 --retry-all-errors https://app.example.com/")

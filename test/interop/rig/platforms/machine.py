@@ -44,7 +44,7 @@ class Machine:
         os.makedirs(os.path.join(folder, "root"))
         self.boot()
 
-    def boot(self):
+    def boot(self, seconds=60):
         os.mkdir(self.group)
         with open(os.path.join(self.folder, "console"), "wb") as console:
             # Join the cgroup before unsharing, so that it becomes the root of the guest's cgroup namespace.
@@ -55,7 +55,7 @@ class Machine:
                  "--ipc", "--cgroup", "sh", "-c", BOOT, "sh", self.tree, os.path.join(self.folder, "root"), self.disk],
                 stdin=subprocess.DEVNULL, stdout=console, stderr=subprocess.STDOUT)
         self.first = None
-        wait_until(self.is_up, 60, "systemd is up", every=0.1)
+        wait_until(self.is_up, seconds, "systemd is up", every=0.1)
 
     def is_up(self):
         if self.process.poll() is not None:

@@ -1,14 +1,13 @@
 """Upgrades machines from the package of the last release, under load, and reboots them. Their clusters have no gossip
 key, so they depend on what the package writes. test/deb calls it."""
-import contextlib
 import json
 import os
 import re
 import shutil
 import subprocess
 
-from rig import ROOT, Failure, check, wait_until
-from rig.platforms import guides
+from rig import ROOT, check, wait_until
+from rig.platforms import guides, neighbours
 
 LAST_RELEASE = "cb7de830"
 HOSTS = ("app.example.com", "unknown.example.com")
@@ -116,11 +115,37 @@ def upgrade_one_server(boot, install, start_load):
         check(written == [("SHOAL_REQUIRE_TOKENS", name) for name in ("doubt", "proxy", "rest", "web")] +
               [("SHOAL_TASK_REFUSE_UNSAFE_PORT", "doubt")], f"it said {said}")
         check(server.says("ss -Hltn 'sport = 7946'").split()[3] == "127.0.0.1:7946", "the proxy is still open")
+        check("from the next boot on" in said, f"it said {said}")
+        check("no tokens yet" in server.run("shoal doctor", fails=True).stdout, "`shoal doctor` misses the open door")
+        server.run("systemctl restart shoal-task@web && systemctl restart shoal-proxy")
+        wait_serving(server)
         reboot([server])
+        wait_serving(server)
+        check("no tokens" not in server.run("shoal doctor", fails=None).stdout, "the boot has not begun the protection")
+        neighbours.check_shut_out(server, "rest", HOSTS[0])
         wait_serving(server)
         wait_in_doubt(server)
         server.run("curl -sf --retry 5 -H 'Host: doubt.example.com' http://127.0.0.1/")
-    yield "is upgraded from the last release on one server without a key, closes its gossip, and serves after a reboot"
+    yield "is upgraded from the last release on one server, and keeps its tasks apart from the next boot on"
+
+
+def upgrade_copied_units(boot, install, start_load):
+    with boot("copied") as server:
+        install(server)
+        server.run("cp /usr/lib/systemd/system/shoal-task@.service /usr/lib/systemd/system/shoal-proxy.service "
+                   "/etc/systemd/system && systemctl daemon-reload && echo SHOAL_LOCAL=true >>/etc/shoal/shoal.env")
+        start_proxy(server)
+        add_task(server, "web", "127.0.0.1", f'task.route = ["{HOSTS[0]}"]')
+        add_task(server, "rest", "127.0.0.1")
+        server.run("chown daemon /etc/shoal/rest.toml")
+        said = upgrade_under_load(server, [server], start_load)
+        check("shoal-task@rest.service would not start" in said and "web.service would" not in said, f"it said {said}")
+        server.run("chown root /etc/shoal/rest.toml")
+        server.run(re.search(r"or run `(.*?)`", server.run("shoal doctor", fails=True).stdout)[1])
+        wait_serving(server)
+        wait_until(lambda: server.says("shoal token list").count("unit:") == 2, 60, "both tasks to have a token")
+        neighbours.check_shut_out(server, "rest", HOSTS[0])
+    yield "is upgraded with copies of the last release's units, and begins its protection with doctor's command"
 
 
 def upgrade_public_server(boot, install, start_load):
@@ -167,20 +192,16 @@ def upgrade_two_hosts(boot, install, start_load):
     yield "is upgraded from the last release on two hosts without a key, and keeps only their members after a reboot"
 
 
-def check_upgrades(boot, folder, start_load):
-    """Yields a description of each upgrade that has worked. `boot` returns a fresh machine with the new package."""
+def release_installer(folder):
+    """Returns a function that installs the last release's package on a machine."""
     built = subprocess.run([os.path.join(ROOT, "test/released")], stdout=subprocess.PIPE, text=True, check=True)
     program = os.path.join(built.stdout.splitlines()[-1], LAST_RELEASE, "shoal")
     package = released_package(program, folder)
+    return lambda machine: install_release(machine, program, package)
 
-    @contextlib.contextmanager
-    def boot_and_explain(name):
-        with boot(name) as machine:
-            try:
-                yield machine
-            except Failure:
-                print(machine.run("journalctl --no-pager -u 'shoal*' | grep -v GET | tail -n 60", fails=None).stdout)
-                raise
 
-    for upgrade in (upgrade_one_server, upgrade_public_server, upgrade_two_hosts):
-        yield from upgrade(boot_and_explain, lambda machine: install_release(machine, program, package), start_load)
+def check_upgrades(boot, folder, start_load):
+    """Yields a description of each upgrade that has worked. `boot` returns a fresh machine with the new package."""
+    install = release_installer(folder)
+    for upgrade in (upgrade_one_server, upgrade_copied_units, upgrade_public_server, upgrade_two_hosts):
+        yield from upgrade(boot, install, start_load)

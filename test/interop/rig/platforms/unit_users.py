@@ -165,6 +165,19 @@ def keep_data(services):
           "a task named proxy does not get a directory apart from the proxy's")
 
 
+def refuse_start_without_user(services):
+    machine = services.machine
+    services.add("late")
+    machine.write("/etc/systemd/system/shoal-task-user@late.service.d/broken.conf",
+                  "[Service]\nExecStartPre=/bin/test -e /run/mended\n")
+    machine.run("systemctl daemon-reload && ! systemctl start shoal-task@late")
+    check(services.pid("late") == "0", "the unit runs although its preparation has failed")
+    machine.run("touch /run/mended")
+    wait_until(lambda: services.pid("late") != "0", 30, "systemd to try again")
+    services.systemctl("start", "late")
+    check(services.directory("late") == "/var/lib/shoal-tasks/late", "the unit lacks its directory")
+
+
 def keep_secrets_apart(services):
     machine = services.machine
     machine.run("echo DO_AUTH_TOKEN=v4lue >>/etc/shoal/shoal.env")
@@ -195,6 +208,8 @@ def check_units(machine, package, folder):
     yield "gives each task a user and a directory of its own, whatever its name"
     keep_data(services)
     yield "keeps a task's data when its user changes, and leaves the choice to a drop-in that names a directory"
+    refuse_start_without_user(services)
+    yield "does not start a task whose user could not be chosen, and tries again"
     keep_secrets_apart(services)
     yield "keeps the proxy's secrets from the tasks"
     machine.run("apt-get purge -y shoal && grep -q kept /var/lib/shoal-tasks/plain/mark")
