@@ -3,9 +3,6 @@
 #include <array>
 #include <utility>
 
-#include "admin/servers.h"
-#include "admin/sidecar_report.h"
-#include "admin/tokens.h"
 #include "base/json.h"
 
 namespace shoal::admin {
@@ -20,6 +17,7 @@ constexpr auto kErrorCodes = std::to_array<std::pair<ErrorKind, std::string_view
     {ErrorKind::kBusy, "busy"},
     {ErrorKind::kStopping, "stopping"},
     {ErrorKind::kTimedOut, "timed_out"},
+    {ErrorKind::kMemberFailed, "member_failed"},
 });
 
 ErrorKind kind_of_status(int status) {
@@ -33,6 +31,8 @@ ErrorKind kind_of_status(int status) {
   }
 }
 
+}  // namespace
+
 std::string_view code_of(ErrorKind kind) {
   for (const auto& [known, code] : kErrorCodes) {
     if (known == kind) return code;
@@ -44,16 +44,6 @@ ErrorKind kind_of_code(std::string_view code) {
   for (const auto& [kind, known] : kErrorCodes) {
     if (known == code) return kind;
   }
-  return ErrorKind::kOther;
-}
-
-}  // namespace
-
-ErrorKind kind_of_released_text(std::string_view message) {
-  if (message == kTaskIsStopping) return ErrorKind::kStopping;
-  if (message == kNeedsOperatorsToken) return ErrorKind::kDenied;
-  if (message == kSidecarHasFailed) return ErrorKind::kMemberFailed;
-  if (message == kNoSuchPath || message.find("too old") != std::string_view::npos) return ErrorKind::kTooOld;
   return ErrorKind::kOther;
 }
 
@@ -81,7 +71,8 @@ Error error_from_json(int status, std::string_view body) {
     }
   });
   if (!json.at_end()) return {status, {}, kind_of_status(status)};
-  error.kind = code.empty() ? kind_of_released_text(error.message) : kind_of_code(code);
+  // A 404 about a member or a token has a code. Without one, it is the path that is unknown.
+  error.kind = code.empty() && status == 404 ? ErrorKind::kTooOld : kind_of_code(code);
   if (error.kind == ErrorKind::kOther) error.kind = kind_of_status(status);
   return error;
 }

@@ -13,6 +13,11 @@ Finding intended_finding(std::string about, std::string seen, std::string matter
   return out;
 }
 
+void set_absence(Finding& finding, const std::string& start, Absence absence) {
+  finding.fix = start + "; if one is running, " + absence.fix_if_running;
+  finding.absence = std::move(absence);
+}
+
 bool has_finding(const std::vector<Finding>& findings, const Finding& finding) {
   return std::any_of(findings.begin(), findings.end(), [&](const Finding& other) {
     return other.about == finding.about && other.seen == finding.seen && other.backend == finding.backend;

@@ -42,7 +42,8 @@ struct SidecarSetup {
   friend bool operator==(const SidecarSetup&, const SidecarSetup&) = default;
 };
 
-/// Absence describes a finding that a sidecar knows no task, or that a task sees no sidecar (admin/absences.h).
+/// Absence describes a finding that a sidecar knows no task, or that a task sees no sidecar. Neither can tell
+/// whether its missing peer is running, but `shoal doctor` sees the whole host.
 struct Absence {
   bool lacks_task = false;
   std::string fix_if_running;  // This is the advice for the case that the missing peer is already running.
@@ -50,11 +51,11 @@ struct Absence {
 
 /// The texts of a Finding are shown to the operator. Each is at most one sentence, without a final full stop.
 struct Finding {
-  std::string about;                       // This names the affected node, file or setting.
-  std::string seen;                        // This describes the problem, and may include the fix.
-  std::string matters;                     // This describes the impact.
-  std::string fix;                         // This is empty if `seen` already includes the fix.
-  OpenEnum<Severity> severity = kWarning;  // The default also applies if an older shoal sends no severity.
+  std::string about;    // This names the affected node, file or setting.
+  std::string seen;     // This describes the problem, and may include the fix.
+  std::string matters;  // This describes the impact.
+  std::string fix;      // This is empty if `seen` already includes the fix.
+  OpenEnum<Severity> severity = kWarning;
   std::string backend{};
   // `node` names the member that reported the finding. It is empty if `shoal doctor` found the problem itself.
   std::string node{};
@@ -62,14 +63,15 @@ struct Finding {
   /// permissions, can run the checks instead.
   std::optional<SidecarSetup> setup{};
   bool intended = false;  // True if an operator requested this state, for example with a drain or a stop.
+  std::optional<Absence> absence{};
+  /// This is set if every member reports this same finding, so that `shoal doctor` shows it only once.
+  std::optional<bool> is_of_cluster{};
   /// If this is true, the part of `seen` after the first colon may quote configuration lines, which can contain
   /// passwords. This field and the following ones are not serialized.
   bool quotes_lines = false;
-  bool is_about_phrase = false;      // `about` is a phrase such as "the sidecar NAME", which may be reworded.
-  bool names_gossip_key = false;     // A seed cannot be joined, and `fix` points to the setting gossip.key.
-  std::optional<Absence> absence{};  // Only the decoder sets this, because only `shoal doctor` needs it.
+  bool is_about_phrase = false;   // `about` is a phrase such as "the sidecar NAME", which may be reworded.
+  bool names_gossip_key = false;  // A seed cannot be joined, and `fix` points to the setting gossip.key.
 };
-void classify_text(Finding& finding);
 
 template <typename V>
 void visit(V& v, BackendSetup& x) {
@@ -97,6 +99,12 @@ void visit(V& v, SidecarSetup& x) {
 }
 
 template <typename V>
+void visit(V& v, Absence& x) {
+  v("lacks_task", x.lacks_task);
+  v("fix_if_running", x.fix_if_running);
+}
+
+template <typename V>
 void visit(V& v, Finding& x) {
   v("about", x.about);
   v("seen", x.seen);
@@ -107,10 +115,15 @@ void visit(V& v, Finding& x) {
   v("backend", x.backend);
   v("setup", x.setup);
   v("intended", x.intended);
+  v("absence", x.absence);
+  v("is_of_cluster", x.is_of_cluster);
 }
 
 /// Returns an informational finding about a state that an operator requested. It does not count as a fault.
 [[nodiscard]] Finding intended_finding(std::string about, std::string seen, std::string matters);
+
+/// Sets the finding's `absence`, and a fix that begins with `start`, the way to start the missing peer.
+void set_absence(Finding& finding, const std::string& start, Absence absence);
 
 /// Returns true if `findings` has an entry with the same `about`, `seen` and `backend` as `finding`.
 [[nodiscard]] bool has_finding(const std::vector<Finding>& findings, const Finding& finding);

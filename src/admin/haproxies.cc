@@ -30,6 +30,4 @@ Finding absence_finding(const ListedHaproxy& haproxy) {
           absence_fix(haproxy.sidecar)};
 }
 
-bool is_absence_finding(const Finding& finding) { return finding.fix == absence_fix(finding.about); }
-
 }  // namespace shoal::admin

@@ -37,6 +37,5 @@ struct Haproxies {
 [[nodiscard]] std::string absence_text(std::string_view sidecar);
 /// Returns what `shoal doctor` reports about an absent sidecar.
 [[nodiscard]] Finding absence_finding(const ListedHaproxy& haproxy);
-[[nodiscard]] bool is_absence_finding(const Finding& finding);
 
 }  // namespace shoal::admin

@@ -5,7 +5,7 @@
 //
 // A field may be a string, an integer, a bool, another struct with a `visit` function, or a vector or optional of these
 // types. An empty optional is omitted. A vector of string pairs becomes a JSON object, and an OpenEnum becomes a
-// string. A struct may also declare `void classify_text(Row& x)`, which runs after parsing (see released_text.cc).
+// string. An ErrorKind becomes its code (admin/api_error.h), and is omitted if it is kOther.
 #pragma once
 
 #include <optional>
@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "admin/api_error.h"
 #include "admin/open_enum.h"
 #include "base/json.h"
 
@@ -26,6 +27,9 @@ struct FieldWriter {
   template <typename T>
   void operator()(std::string_view name, std::optional<T>& x) {
     if (x) (*this)(name, *x);
+  }
+  void operator()(std::string_view name, ErrorKind& kind) {
+    if (kind != ErrorKind::kOther) w.text(name, code_of(kind));
   }
   template <typename T>
   void operator()(std::string_view name, T& x) {
@@ -82,6 +86,11 @@ struct FieldReader {
 
  private:
   void value(std::string& x) { r.text(x); }
+  void value(ErrorKind& kind) {
+    std::string code;
+    r.text(code);
+    kind = kind_of_code(code);
+  }
   template <typename Enum>
   void value(OpenEnum<Enum>& x) {
     std::string word;
@@ -120,7 +129,6 @@ void read_object(JsonReader& r, T& x) {
     visit(reader, x);
     if (!reader.taken) r.skip();
   });
-  if constexpr (requires { classify_text(x); }) classify_text(x);
 }
 
 /// Returns `x` as a JSON object. `x` is copied because `visit`, which also serves parsing, needs a non-const reference.

@@ -11,7 +11,7 @@
 namespace shoal::admin {
 
 /// A sidecar begins the reason of each server with these words while the server's backend is in maintenance. The text
-/// is the same in every release, so clients can match it.
+/// must stay, because 1.0.0 looks for it.
 inline constexpr std::string_view kBackendIsInMaintenance = "its backend is in maintenance";
 
 /// With a message of this many bytes and the longest backend name, a request still fits into a question.

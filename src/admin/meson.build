@@ -20,7 +20,6 @@ admin_sources = files(
   'local_story.cc',
   'maintenance.cc',
   'output_lines.cc',
-  'released_text.cc',
   'reload_report.cc',
   'renewal.cc',
   'route_list.cc',

@@ -60,16 +60,12 @@ void visit(V& v, RenewReport& x) {
   v("warning", x.warning);
   v("moved_link", x.moved_link);
   v("link_fix", x.link_fix);
+  v("fix_without_lock", x.fix_without_lock);
 }
 
 std::string stale_directory_warning(const std::string& meant, const std::string& leads_to) {
   return "the renewal has used the directory in which the task was started, but " + meant + " now leads to " +
          leads_to + "; set worker.dir to " + meant + ", so that each renewal follows it";
-}
-
-RenewReport too_old_to_renew() {
-  return {RenewState::kRefused, "its shoal is too old for `shoal renew`",
-          "restart the task with this version of shoal"};
 }
 
 std::string encode_variables(std::span<const std::string_view> variables) {

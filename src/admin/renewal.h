@@ -61,9 +61,6 @@ struct LastOutput {
   std::int64_t since_ms = 0;  // The worker was started at this Unix time.
 };
 
-/// A fix may end with a guess that begins with these words. Commands of all releases look for them.
-inline constexpr std::string_view kLockHint = "if a lock or a pid file";
-
 struct RenewReport {
   OpenEnum<RenewState> state;
   std::string reason{};  // This explains a refusal or failure, or names the step in progress.
@@ -73,8 +70,7 @@ struct RenewReport {
   LastOutput output{};
   // In a response to kCheck, this lists the task's backends, separated by spaces.
   std::string backends{};
-  // This is the task's worker.probation. It is set while the new worker is on probation, and after a success. An older
-  // task has no probation, and never sets it.
+  // This is the task's worker.probation. It is set while the new worker is on probation, and after a success.
   std::optional<std::int64_t> probation_ms{};
   std::optional<std::int64_t> warm_up_ms{};  // At the time of a success, this much of task.warm_up was left.
   // This counts the crashes of the task's earlier workers. It is absent if there were none.
@@ -98,20 +94,16 @@ struct RenewReport {
   std::optional<std::string> link_fix{};
   // After a failure without an old worker, this is set if the task starts the last good release by itself.
   std::optional<bool> restarts_good_release{};
-  // After a reload, this lists the changed settings that are in force. It may be empty, but an older task omits it.
+  // After a reload, this lists the changed settings that are in force. It may be empty.
   std::optional<std::string> applied{};
   // After a reload that has otherwise succeeded, this says why the changed routes may not be in force.
   std::optional<std::string> route_fault{};
-  // If `fix` has kLockHint, this is the length of the advice before it. Only the decoder sets this, for the command.
-  std::optional<std::size_t> lock_hint_at{};
+  // If `fix` ends with the guess that a lock has stopped the new worker, this is the advice without that guess.
+  std::optional<std::string> fix_without_lock{};
 };
-void classify_text(RenewReport& report);
 
 /// Returns the warning for a task that has inherited a directory, although `meant` now leads to another one.
 [[nodiscard]] std::string stale_directory_warning(const std::string& meant, const std::string& leads_to);
-
-/// Returns the refusal to report on behalf of a task whose version of shoal predates `shoal renew`.
-[[nodiscard]] RenewReport too_old_to_renew();
 
 /// These two functions convert RenewRequest::variables.
 [[nodiscard]] std::string encode_variables(std::span<const std::string_view> variables);

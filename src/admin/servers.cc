@@ -41,6 +41,8 @@ void visit(V& v, Server& x) {
   v("backup", x.backup);
   v("proxies_excused", x.proxies_excused);
   v("lacks_spare_slot", x.lacks_spare_slot);
+  v("is_backend_in_maintenance", x.is_backend_in_maintenance);
+  v("is_warming_up", x.is_warming_up);
 }
 
 template <typename V>

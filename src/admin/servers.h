@@ -76,10 +76,10 @@ struct Server {
   std::uint32_t proxies_excused = 0;
   // This is set only if it is true. The server is then in a slot, and its backend has none left for a further server.
   std::optional<bool> lacks_spare_slot{};
-  bool is_backend_in_maintenance = false;  // This is not serialized. The decoder derives it from `reason`.
-  bool is_warming_up = false;              // The decoder derives this from `reason` too.
+  // These two are also set only if they are true.
+  std::optional<bool> is_backend_in_maintenance{};
+  std::optional<bool> is_warming_up{};  // Some HAProxy gives the server less than its weight, because of task.warm_up.
 };
-void classify_text(Server& server);
 
 /// SidecarServers is one sidecar's part of the response to GET /v1/survey, which collects all sidecars' server lists.
 struct SidecarServers {
@@ -107,10 +107,10 @@ inline constexpr std::string_view kFailureTag = "shoal_failure";
 /// seconds.
 inline constexpr std::string_view kBeforeTag = "shoal_before";
 
-/// In every release, the reason of a server that is in its task.warm_up begins with these words.
+/// The reason of a server that is in its task.warm_up begins with these words, which 1.0.0 looks for.
 inline constexpr std::string_view kIsWarmingUp = "it is warming up";
 
-/// A stopping task rejects commands with this message. The text is the same in every release, so clients can match it.
+/// A stopping task rejects commands with this message. The text must stay, because 1.0.0 looks for it.
 inline constexpr std::string_view kTaskIsStopping = "the task is stopping";
 
 /// Returns true if this task tag is set by shoal rather than by the operator.

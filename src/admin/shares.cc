@@ -67,6 +67,7 @@ template <typename V>
 void visit(V& v, SidecarShares& x) {
   v("name", x.name);
   v("error", x.error);
+  v("error_code", x.error_kind);
   v("accepts_rules", x.accepts_rules);
   v("default_backend", x.default_backend);
   v("remembers_deployments", x.remembers_deployments);

@@ -38,7 +38,7 @@ struct ShareSide {
   // `unanswered` estimates how many requests have had no response. Each server in rotation adds the greater of two
   // numbers: its requests in flight, and the requests sent to it since its last response.
   std::uint32_t unanswered = 0;
-  // Older sidecars do not send the remaining fields. share/counts.h describes the counters up to `cold_ejections`.
+  // share/counts.h describes the counters up to `cold_ejections`.
   std::uint64_t aborts = 0;
   std::uint64_t status_4xx = 0;
   std::uint64_t status_3xx = 0;
@@ -77,8 +77,7 @@ struct BackendShares {
   // `sides` has one entry for each tag of the rule, in order, and always a last entry for the remaining tasks.
   std::vector<ShareSide> sides;
   std::vector<std::string> notes;  // These explain why the actual split may differ from the rule.
-  // Older sidecars do not send the remaining fields.
-  std::string protocol{};  // HAProxy speaks "http", "h2" or "tcp" to the servers. This is empty if unknown.
+  std::string protocol{};          // HAProxy speaks "http", "h2" or "tcp" to the servers. This is empty if unknown.
   // `serving` lists the tags of the tasks that get requests. An empty string stands for tasks that lack the tag on
   // which the rule splits.
   std::vector<std::string> serving{};
@@ -117,12 +116,11 @@ struct SidecarShares {
   // `backends` holds the requested backend, or every backend with a rule if the request named no backend.
   std::vector<BackendShares> backends;
 
-  std::optional<std::string> default_backend;  // This is the setting haproxy.backend. Older sidecars omit it.
-  ErrorKind error_kind = ErrorKind::kOther;    // This is not serialized. The decoder derives it from `error`.
-  // This is true if the sidecar keeps the record of share/deployment_record.h. Older sidecars omit it.
+  std::optional<std::string> default_backend;  // This is the setting haproxy.backend. It is absent with `error`.
+  ErrorKind error_kind = ErrorKind::kOther;
+  // Every sidecar sets this. Without it, `shoal deploy` of 1.0.0 would take a reused tag for a finished deployment.
   std::optional<bool> remembers_deployments{};
 };
-void classify_text(SidecarShares& shares);
 
 struct ShareRequest {
   std::string backend;  // An empty name selects all backends that have a rule.
@@ -130,10 +128,9 @@ struct ShareRequest {
   std::optional<std::string> rule;
   // `after` is the highest rule revision that the caller has seen. The new rule gets a higher number.
   std::uint64_t after = 0;
-  // This field is set if the caller is a rollout. An older shoal rejects it with status 400.
+  // This field is set if the caller is a rollout.
   std::optional<RolloutProgress> rollout{};
-  // `shoal deploy` adds this to the memory of the rule whose revision is `after` (see ShareAnswer::memory). An older
-  // shoal rejects the field with status 400.
+  // `shoal deploy` adds this to the memory of the rule whose revision is `after` (see ShareAnswer::memory).
   std::optional<std::string> remember{};
 };
 
@@ -149,7 +146,7 @@ struct ShareAnswer {
   // These sidecars are absent, and their HAProxies may still be serving (admin/haproxies.h).
   std::vector<std::string> lost;
   /// `memory` records which versions of the service existed when the rule was set, to tell leftover versions from later
-  /// releases (share/rule_memory.h). Older members omit it.
+  /// releases (share/rule_memory.h).
   std::optional<std::string> memory{};
 };
 

@@ -57,6 +57,7 @@ template <typename V>
 void visit(V& v, SidecarReport& x) {
   v("name", x.name);
   v("error", x.error);
+  v("error_code", x.error_kind);
   v("is_silent", x.is_silent);
   v("keeps_routes", x.keeps_routes);
   v("routes", x.routes);
@@ -119,6 +120,8 @@ std::string removal_refusal(const ClusterReport& report) {
 void redact_for_cluster(std::vector<Finding>& findings) {
   for (Finding& finding : findings) {
     finding.setup.reset();
+    finding.absence.reset();
+    finding.is_of_cluster.reset();
     const std::size_t quote = finding.quotes_lines ? finding.seen.find(": ") : std::string::npos;
     if (quote == std::string::npos) continue;
     finding.seen.resize(quote);

@@ -36,6 +36,7 @@ inline constexpr std::string_view kAskWithoutRight = "refused";
 // A command's question may have at most this many bytes, which is enough for the longest route.
 inline constexpr std::size_t kQuestionSizeMax = 300;
 
+// This text must stay, because 1.0.0 looks for it.
 inline constexpr const char* kSidecarHasFailed =
     "gossip reports it as failed; if it is gone for good, run `shoal force-leave` for it";
 
@@ -59,7 +60,7 @@ struct SidecarReport {
   std::string name;
   std::string error{};  // This explains why there is no report. A sidecar sets it when it rejects the question.
   bool is_silent = false;
-  ErrorKind error_kind = ErrorKind::kOther;  // This is not serialized. The decoder derives it from `error`.
+  ErrorKind error_kind = ErrorKind::kOther;
 
   bool keeps_routes = false;
   std::vector<RouteRow> routes{};
@@ -77,7 +78,6 @@ struct SidecarReport {
   std::optional<bool> is_absent{};
   std::optional<ProposalReport> proposal{};
 };
-void classify_text(SidecarReport& report);
 
 /// ClusterReport is the response to POST /v1/reports and POST /v1/maintenance.
 struct ClusterReport {
@@ -102,8 +102,8 @@ void merge_routes(ClusterReport& report);
 /// it. REQUIRES: `report` holds responses to kAskRoute, and at least one of them has `keeps_routes` set.
 [[nodiscard]] std::string removal_refusal(const ClusterReport& report);
 
-/// Removes details that must not leave the sidecar's host: Finding::setup, and configuration lines quoted in errors,
-/// which may contain passwords.
+/// Removes the hints for a `shoal doctor` on the sidecar's own host, and configuration lines quoted in errors, which
+/// may contain passwords.
 void redact_for_cluster(std::vector<Finding>& findings);
 
 [[nodiscard]] std::string to_json(const SidecarReport& report);

@@ -200,7 +200,7 @@ struct SidecarStatus {
   std::vector<RuleRow> rules;
   std::uint32_t rules_left_out = 0;
   std::optional<EtcdStatus> etcd;                // Where it is a source.
-  std::optional<std::vector<Finding>> findings;  // The errors in HAProxy's configuration. An older shoal has no list.
+  std::vector<Finding> findings;  // The errors in HAProxy's configuration.
   std::uint32_t findings_left_out = 0;
 };
 

@@ -9,8 +9,7 @@
 
 namespace shoal::admin {
 
-/// A node with tokens gives this reason when it refuses a command. The text must not change, because
-/// kind_of_released_text() of other releases recognises it.
+/// A node with tokens gives this reason when it refuses a command. The text must stay, because 1.0.0 looks for it.
 inline constexpr std::string_view kNeedsOperatorsToken =
     "this command needs an operator's token; set SHOAL_TOKEN to the output of `shoal token --operator`, or run the "
     "command on a proxy's host";

@@ -214,6 +214,8 @@ Bytes encode(const AnnounceAnswer& message, MutableBytes memory) {
   raw.takes_lifelines = message.takes_lifelines;
   raw.move = static_cast<shoal_v1_MoveStage>(message.move);
   raw.holds = message.holds;
+  raw.by_operator = message.by_operator;
+  raw.idle = static_cast<shoal_v1_Idle>(message.idle);
   return encode(memory, shoal_v1_AnnounceResponse_fields, raw);
 }
 
@@ -226,7 +228,7 @@ std::optional<AnnounceAnswer> decode_announce_answer(Bytes payload) {
   out.pending = raw.pending;
   out.reason = reason_of(raw.code);
   out.reason_text = reason_text_of(raw.reason);
-  out.by_operator = out.reason_text.view().starts_with(kOperatorPrefix);
+  out.by_operator = raw.by_operator;
   if (!out.server.assign(text_in(raw.server))) return std::nullopt;
   out.proxies_up = raw.proxies_up;
   out.proxies_total = raw.proxies_total;
@@ -235,8 +237,7 @@ std::optional<AnnounceAnswer> decode_announce_answer(Bytes payload) {
   out.takes_lifelines = raw.takes_lifelines;
   if (number_of(raw.move) <= shoal_v1_MoveStage_MOVE_DONE) out.move = static_cast<MoveStage>(raw.move);
   out.holds = raw.holds;
-  if (out.reason_text == kOnStandbyReason) out.idle = Idle::kOnStandby;
-  if (out.reason_text == kEjectedReason) out.idle = Idle::kEjected;
+  if (number_of(raw.idle) <= shoal_v1_Idle_IDLE_EJECTED) out.idle = static_cast<Idle>(raw.idle);
   return out;
 }
 
@@ -285,6 +286,7 @@ Bytes encode(const DepartAnswer& message, MutableBytes memory) {
   raw.drained = message.drained;
   raw.in_flight = message.in_flight;
   raw.others = static_cast<shoal_v1_Others>(message.others);
+  raw.by_operator = message.by_operator;
   raw.proxies_up = message.proxies_up;
   raw.proxies_total = message.proxies_total;
   raw.watch_id = message.watch.id;
@@ -304,7 +306,7 @@ std::optional<DepartAnswer> decode_depart_answer(Bytes payload) {
   if (number_of(raw.others) <= shoal_v1_Others_OTHERS_NONE) out.others = static_cast<Others>(raw.others);
   out.reason = reason_of(raw.code);
   out.reason_text = reason_text_of(raw.reason);
-  out.by_operator = out.reason_text.view().starts_with(kOperatorPrefix);
+  out.by_operator = raw.by_operator;
   if (!out.server.assign(text_in(raw.server))) return std::nullopt;
   out.proxies_up = raw.proxies_up;
   out.proxies_total = raw.proxies_total;
@@ -354,13 +356,18 @@ Bytes encode(const SteeringAnswer& message, MutableBytes memory) {
   shoal_v1_SteerResponse raw = shoal_v1_SteerResponse_init_zero;
   raw.accepted = message.accepted;
   set_text(raw.reason, message.reason_text);
+  if (message.refusal == ErrorKind::kStopping) raw.refusal = shoal_v1_SteerRefusal_STEER_STOPPING;
+  if (message.refusal == ErrorKind::kDenied) raw.refusal = shoal_v1_SteerRefusal_STEER_DENIED;
   return encode(memory, shoal_v1_SteerResponse_fields, raw);
 }
 
 std::optional<SteeringAnswer> decode_steering_answer(Bytes payload) {
   shoal_v1_SteerResponse raw = shoal_v1_SteerResponse_init_zero;
   if (!decode(payload, shoal_v1_SteerResponse_fields, raw)) return std::nullopt;
-  return SteeringAnswer{raw.accepted, reason_text_of(raw.reason)};
+  SteeringAnswer out{raw.accepted, reason_text_of(raw.reason)};
+  if (number_of(raw.refusal) == shoal_v1_SteerRefusal_STEER_STOPPING) out.refusal = ErrorKind::kStopping;
+  if (number_of(raw.refusal) == shoal_v1_SteerRefusal_STEER_DENIED) out.refusal = ErrorKind::kDenied;
+  return out;
 }
 
 Bytes encode_servers_request(std::uint32_t from, MutableBytes memory) {
@@ -410,6 +417,8 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.backup = note.backup;
     to.proxies_excused = note.proxies_excused;
     to.lacks_spare_slot = note.lacks_spare_slot;
+    to.is_backend_in_maintenance = note.is_backend_in_maintenance;
+    to.is_warming_up = note.is_warming_up;
     to.proxies_standby = note.proxies_standby;
     const Bytes tags = note.tags.view();
     to.tags.size = static_cast<pb_size_t>(tags.size());
@@ -458,6 +467,8 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.backup = from.backup;
     note.proxies_excused = from.proxies_excused;
     note.lacks_spare_slot = from.lacks_spare_slot;
+    note.is_backend_in_maintenance = from.is_backend_in_maintenance;
+    note.is_warming_up = from.is_warming_up;
     note.proxies_standby = from.proxies_standby;
     if (!note.tags.assign(Bytes(from.tags.bytes, from.tags.size))) return std::nullopt;
   }

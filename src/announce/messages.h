@@ -7,6 +7,7 @@
 
 #include "announce/idle_reasons.h"
 #include "base/containers.h"
+#include "base/error_kind.h"
 #include "base/warm_up.h"
 
 namespace shoal::announce {
@@ -101,8 +102,7 @@ enum class Others : std::uint8_t { kUnknown, kServe, kNone };
 
 enum class Reason : std::uint8_t { kNone, kRetry, kFix };
 
-/// The wire has no field for `by_operator`. Sidecars of every release begin such a reason, and no other, with these
-/// words, and only the decoder looks for them.
+/// A reason with `by_operator` begins with these words. They must stay, because a task of 1.0.0 looks for them.
 inline constexpr std::string_view kOperatorPrefix = "an operator ";
 
 /// Returns true if somebody has to change something. An operator's drain is sent as kFix too, but is no fault.
@@ -150,7 +150,6 @@ struct AnnounceAnswer {
   std::uint32_t proxies_in_rotation = 0;
   bool takes_lifelines = false;  // The sidecar notices the end of a connection that the task holds to it.
   ProcessWatch watch;
-  // The decoder derives these two from `reason_text`, and the encoder ignores them.
   Idle idle = Idle::kNo;
   bool by_operator = false;
 
@@ -169,7 +168,7 @@ struct DepartAnswer {
   std::uint32_t proxies_up = 0;
   std::uint32_t proxies_total = 0;
   ProcessWatch watch;
-  bool by_operator = false;  // The decoder derives this from `reason_text`, and the encoder ignores it.
+  bool by_operator = false;
   Others others = Others::kUnknown;
 };
 
@@ -190,6 +189,7 @@ struct Steering {
 struct SteeringAnswer {
   bool accepted = false;
   ReasonText reason_text;  // Why not.
+  ErrorKind refusal = ErrorKind::kOther;  // Only kStopping and kDenied are sent.
 };
 
 /// A server as a sidecar tells other members of it.
@@ -223,6 +223,8 @@ struct ServerNote {
   std::uint32_t waiting = 0;
   std::uint32_t recent_4xx = 0;
   bool lacks_spare_slot = false;
+  bool is_backend_in_maintenance = false;
+  bool is_warming_up = false;
 };
 
 struct ServersAnswer {

@@ -10,6 +10,10 @@ Outcome failed(int exit_code, std::string error) { return {exit_code, {}, {std::
 
 Outcome failed(const Error& error) { return failed(error.code, error.message); }
 
+void add_failure(Outcome& out, int exit_code) {
+  out.exit_code = out.exit_code == 0 || out.exit_code == exit_code ? exit_code : kExitFailed;
+}
+
 void add_error_list(Outcome& out, std::string headline, const std::vector<std::string>& items) {
   out.errors.push_back(std::move(headline));
   out.summary = error_of(out).message;

@@ -31,6 +31,8 @@ struct Outcome {
 [[nodiscard]] Outcome failed(int exit_code, std::string error);
 /// The error's code is the exit code.
 [[nodiscard]] Outcome failed(const Error& error);
+/// Records one of several failures. The outcome gets their exit code if they all have the same one, and otherwise 1.
+void add_failure(Outcome& out, int exit_code);
 /// Adds an error that consists of a headline, and one indented line for each item.
 void add_error_list(Outcome& out, std::string headline, const std::vector<std::string>& items);
 /// Returns the exit code and the errors in one line, for a command that has run another command as one of its steps.

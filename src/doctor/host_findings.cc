@@ -1,13 +1,16 @@
 #include "doctor/host_findings.h"
 
+#include <optional>
+#include <utility>
+
 namespace shoal::doctor {
 
 void correct_absences(RolesOnHost host, std::vector<admin::Finding>& findings) {
   for (admin::Finding& finding : findings) {
-    const bool runs_here = finding.absence && (finding.absence->lacks_task ? host.has_task : host.has_sidecar);
-    if (!runs_here) continue;
+    const std::optional<admin::Absence> absence = std::exchange(finding.absence, std::nullopt);
+    if (!absence || !(absence->lacks_task ? host.has_task : host.has_sidecar)) continue;
     finding.seen += ", although one runs on this host";
-    finding.fix = finding.absence->fix_if_running;
+    finding.fix = absence->fix_if_running;
   }
 }
 

@@ -127,7 +127,7 @@ Verdict MessageFilter::on_query(Instant now, const Sender& sender, std::string_v
   if (sender.grant != nullptr && is_proxy(*sender.grant)) return {true};
   if (!options_.is_proxy()) {
     if (query != announce::kSteerQuery) return {};
-    return answered_with(announce::SteeringAnswer{false, admin::kNeedsOperatorsToken});
+    return answered_with(announce::SteeringAnswer{false, admin::kNeedsOperatorsToken, ErrorKind::kDenied});
   }
   if (!options_.reports_only) return filter_for_proxy(now, sender, query, payload);
   Payload copy = payload;
@@ -242,7 +242,9 @@ Verdict MessageFilter::filter_shares(Instant now, const Sender& sender, Payload&
   if (request->rule && request->waits) {
     note_command();
     admin::ShareAnswer report;
-    report.sidecars.emplace_back().error = admin::kNeedsOperatorsToken;
+    admin::SidecarShares& own = report.sidecars.emplace_back();
+    own.error = admin::kNeedsOperatorsToken;
+    own.error_kind = ErrorKind::kDenied;
     const std::string text = to_json(report);
     return answered_with(announce::SharesPart{static_cast<std::uint32_t>(text.size()), std::string_view(text)});
   }

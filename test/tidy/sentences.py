@@ -8,11 +8,6 @@ import re
 
 # These files and folders below src/ may match sentences.
 MAY_MATCH = {
-    # Decoders, which turn the text of a released version into a field.
-    "admin/api_error.cc": "decodes errors that have no code",
-    "admin/released_text.cc": "decodes the JSON of reports",
-    "announce/codec.cc": "decodes the reasons in a sidecar's answers",
-    "gossip/seed_hint.h": "decodes the error of a join, which the gossip protocol carries as text",
     # Readers of other programs' output.
     "haproxy/": "reads HAProxy's responses and configuration",
     "admin/blockers.cc": "reads etcd's errors",
@@ -24,6 +19,7 @@ MAY_MATCH = {
     "certificates/certificate_intake.cc": "reads HAProxy's responses",
     "config/toml_loader.cc": "reads toml++'s errors",
     "etcd/client.cc": "reads etcd's errors",
+    "gossip/seed_hint.h": "reads the error of a join, for which memberlist's protocol has only text",
     "keeper/routine_lines.cc": "reads HAProxy's log",
     "sidecar/runtime/health_checks.cc": "reads HAProxy's results of health checks",
     "status/shares/share_report.cc": "reads the options of HAProxy's servers",

@@ -73,7 +73,7 @@ class Sentences(unittest.TestCase):
                 self.assertEqual(self.breaches(statement), [])
 
     def test_a_decoder_may_match(self):
-        self.assertEqual(self.breaches('x.find("too old");', "admin/released_text.cc"), [])
+        self.assertEqual(self.breaches('x.find("too old");', "etcd/client.cc"), [])
 
 
 if __name__ == "__main__":

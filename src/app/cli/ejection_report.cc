@@ -24,8 +24,7 @@ std::string doubt_about_ejection(const Result<cli::ClusterSnapshot>& cluster, co
   std::string doubt = cluster.value().sidecars.empty() ? "may still be ejected: no sidecar answers" : "";
   for (const admin::SidecarServers& sidecar : cluster.value().sidecars) {
     if (is_ejected_in(sidecar.servers, task)) {
-      return "is still ejected at " + sidecar.name +
-             ": it fails again, or the task cannot reach that sidecar, or one of them is too old to end an ejection";
+      return "is still ejected at " + sidecar.name + ": it fails again, or the task cannot reach that sidecar";
     }
     if (!sidecar.error.empty()) doubt = "may still be ejected at " + sidecar.name + ": " + sidecar.error;
   }

@@ -33,7 +33,7 @@ int print_exactly(const std::string& text) {
   const bool written = std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
   if (written) return 0;
   std::fprintf(stderr, "shoal: cannot write to stdout: %s\n", std::strerror(errno));
-  return kExitUnavailable;
+  return cli::kExitFailed;
 }
 
 int print(const std::string& raw) { return print_exactly(escape_unsafe(raw, "\n\t\x1b")); }

@@ -12,7 +12,7 @@ namespace shoal::app {
 
 /// Returns 69 if the write fails (full disk, closed pipe), so that truncated output is not mistaken for success.
 [[nodiscard]] int print_exactly(const std::string& text);
-/// Prints `raw` with control characters escaped, because JSON from an older shoal may contain them. Newlines and tabs
+/// Prints `raw` with control characters escaped, because text from another process may contain them. Newlines and tabs
 /// are kept, and so is ESC, for our own colour codes. That is safe because untrusted text has passed through
 /// plain_text() or JSON encoding, which never output ESC.
 [[nodiscard]] int print(const std::string& raw);

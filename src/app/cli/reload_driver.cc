@@ -5,15 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "admin/status.h"
 #include "app/cli/client/shoal_choice.h"
-#include "app/cli/renew_targets.h"
-#include "app/cli/sidecar_reload.h"
 #include "app/common/process.h"
-#include "base/variables.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 #include "reactor/process/worker_sockets.h"
-#include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
@@ -50,7 +47,9 @@ bool hup_would_kill_worker(pid_t task, std::optional<config::OnHup> chosen) {
   });
 }
 
-cli::Outcome reload_by_signal(cli::Format format, pid_t pid, const config::Loaded& settings, cli::TaskRenewal task) {
+cli::Outcome reload_by_signal(cli::Format format, pid_t pid, const config::Loaded& settings) {
+  cli::TaskRenewal task{"process " + std::to_string(pid), {}};
+  task.report = {{}, "it has no control socket", "restart the task without control.socket = \"off\""};
   task.result = cli::TaskRenewal::Result::kRefused;
   const bool is_chosen = settings.is_given("worker.on_hup");
   if (hup_would_kill_worker(pid, is_chosen ? std::optional(settings.config.worker.on_hup) : std::nullopt)) {
@@ -69,20 +68,6 @@ cli::Outcome reload_by_signal(cli::Format format, pid_t pid, const config::Loade
 
 }  // namespace
 
-std::vector<std::string> variables_changed_since_start(pid_t pid) {
-  const std::vector<std::string> at_start = environment_of(pid);
-  std::vector<std::string> now;
-  for (const std::string_view variable : reactor::environment()) now.emplace_back(variable);
-  std::vector<std::string> names;
-  if (at_start.empty() || !are_of_same_unit(now, at_start)) return names;
-  for (const std::string& variable : now) {
-    if (is_variable_of_one_process(variable_name(variable))) continue;
-    if (std::find(at_start.begin(), at_start.end(), variable) == at_start.end())
-      names.emplace_back(variable_name(variable));
-  }
-  return names;
-}
-
 cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
                         const std::function<config::Loaded()>& configured) {
   const std::string process = "process " + std::to_string(pid);
@@ -100,21 +85,16 @@ cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
     if (control.kind == config::Control::Kind::kSocket && client.host.process_at(control.socket) == pid) {
       socket = control.socket;
     } else if (control.kind != config::Control::Kind::kOff) {
-      return cli::failed(kExitUnavailable, "the control socket of " + process +
+      return cli::failed(cli::kExitFailed, "the control socket of " + process +
                                                " cannot be found; run this as its user, in its directory and with its "
                                                "variables, and check its settings file");
     }
   }
-  if (socket.empty()) {
-    cli::TaskRenewal task{process, {}};
-    task.report = {{}, "it has no control socket", "restart the task without control.socket = \"off\""};
-    return reload_by_signal(client.format, pid, configured(), task);
-  }
-  std::optional<cli::TaskRenewal> task = task_at(client, socket);
-  if (!task) return cli::failed(cli::kExitFailed, process + " is not a task, or does not answer at " + socket);
-  if (!lacks_renew(client, socket)) return run_renew(client, run, {*task});
-  task->report = admin::too_old_to_renew();
-  return reload_by_signal(client.format, pid, configured(), *task);
+  if (socket.empty()) return reload_by_signal(client.format, pid, configured());
+  Result<admin::Status> status = client.at(socket).ask<admin::Status>(request::kStatus);
+  if (!status.ok()) return cli::failed(status.error());
+  if (!status->task) return cli::failed(cli::kExitFailed, process + " is not a task");
+  return run_renew(client, run, {{status->name, socket}});
 }
 
 }  // namespace shoal::app

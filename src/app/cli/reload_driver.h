@@ -12,16 +12,12 @@
 
 namespace shoal::app {
 
-/// Falls back to sending SIGHUP if the task has no control socket or is too old for `shoal renew`, but refuses if the
-/// task would forward the signal to the user's server and probably kill it.
+/// Falls back to sending SIGHUP if the task has no control socket, but refuses if the task would forward the signal to
+/// the user's server and probably kill it.
 ///
 /// `configured` returns the task's settings. It is called only for that fallback, and if /proc hides the task's
 /// sockets, as it does for a task that has a token.
 [[nodiscard]] cli::Outcome run_reload(Client& client, const RenewRun& run, pid_t pid,
                                       const std::function<config::Loaded()>& configured);
-
-/// Returns the names of this command's variables that the process `pid` did not get with these values at its start.
-/// The list is empty if that process hides its variables, or belongs to another unit.
-[[nodiscard]] std::vector<std::string> variables_changed_since_start(pid_t pid);
 
 }  // namespace shoal::app

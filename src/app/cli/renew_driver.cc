@@ -77,7 +77,7 @@ class OneRenewal {
   /// Checks whether the task can replace its worker, and sets `task_.result` only if it cannot.
   void check() {
     const Result<admin::RenewReport> report = ask_about_renewal(client_, task_.name, RenewAction::kCheck);
-    if (!report.ok()) return end(RenewResult::kRefused, report.error().message);
+    if (!report.ok()) return end(RenewResult::kRefused, report.error().message, report.error().code);
     if (report.value().state == RenewState::kPossible) {
       if (report.value().lacks_hold) warn_if_last_server();
       return;
@@ -134,7 +134,7 @@ class OneRenewal {
     if (task_.result != RenewResult::kRenewed || !is_in_rotation_) return;
     const Duration left = std::chrono::milliseconds(task_.report.warm_up_ms.value_or(0));
     const Instant warm_at = renewed_at_ + left;
-    // An older task does not report its warm-up, but the sidecars do.
+    // A HAProxy may have begun the warm-up later than the task.
     watch_until(std::max(left, time_left()), "waiting for its warm-up (task.warm_up)",
                 [&] { return client_.host.now() >= warm_at && !watch_.is_any_warming_up(); });
   }
@@ -248,7 +248,7 @@ class OneRenewal {
       has_ended = client_.poll({time_left(), kRenewPollFirst, kRenewPollMost, kRenewSilenceMost}, ask);
     } while (has_ended.ok() && !has_ended.value() && time_left() > Duration{});
     if (!has_ended.ok()) {
-      end(RenewResult::kUnknown, "the result is not known: " + has_ended.error().message);
+      end(RenewResult::kUnknown, "the result is not known: " + has_ended.error().message, has_ended.error().code);
     } else if (!has_ended.value()) {
       end(RenewResult::kUnknown,
           "timed out after " + config::duration_text(limit_) +
@@ -277,13 +277,7 @@ class OneRenewal {
 
   /// After a casualty, this also asks the task to go back to its old worker.
   Result<admin::RenewReport> poll_task(std::uint64_t id) {
-    if (watch_.casualty() && can_undo_) {
-      Result<admin::RenewReport> report = ask_about_renewal(client_, task_.name, RenewAction::kUndo, id);
-      if (report.ok() && report->state != RenewState::kRefused) return report;
-      // An older task refuses the action, and an older relay finds it invalid.
-      can_undo_ = !report.ok() && report.error().kind != ErrorKind::kInvalid;
-    }
-    return ask_about_renewal(client_, task_.name, RenewAction::kPoll, id);
+    return ask_about_renewal(client_, task_.name, watch_.casualty() ? RenewAction::kUndo : RenewAction::kPoll, id);
   }
 
   void await_rotation(const cli::ClusterSnapshot& before) {
@@ -308,12 +302,6 @@ class OneRenewal {
       return end(is_checked ? RenewResult::kFailed : RenewResult::kUnknown,
                  "the new worker has replaced the old one, but " + rotation.note);
     }
-    if (!task_.report.probation_ms && run_.probation > Duration{}) {
-      const Instant ends_at = client_.host.now() + run_.probation;
-      watch_until(run_.probation + cli::ChangeJudge::kAnswerWait, "the new worker is on probation",
-                  [&] { return client_.host.now() >= ends_at && !watch_.awaits_answer(); });
-      if (!watch_.has_seen_requests(task_.name)) task_.report.is_untested = true;
-    }
     is_in_rotation_ = rotation.note.empty();
     if (task_.report.is_untested)
       rotation.note.append(is_in_rotation_ ? "" : "; ").append("no request has tested the new worker");
@@ -329,15 +317,6 @@ class OneRenewal {
     const auto add = [&note](const std::string& more) { note.append(note.empty() ? "" : "; ").append(more); };
     if (!report.applied.value_or("").empty()) add("changes in force: " + *report.applied);
     if (report.unapplied) add(*report.unapplied);
-    if (run_.variables && !report.applied) {
-      if (!run_.changed_variables.empty()) {
-        end(RenewResult::kUnknown, "the task runs an older shoal, so its worker has not got the changed variables: " +
-                                       config::abridged(config::joined_keys(run_.changed_variables)));
-        report.fix = "restart the task";
-        return;
-      }
-      add("the task runs an older shoal, which applies a changed command, variable or route only at a restart");
-    }
     end(result, note);
     if (is_casualty()) return;
     say((result == RenewResult::kRenewed ? "renewed" : "reloaded") + (note.empty() ? note : "; " + note));
@@ -351,7 +330,8 @@ class OneRenewal {
     if (is_skipped) say_skipped();
   }
 
-  void end(RenewResult result, std::string reason) {
+  void end(RenewResult result, std::string reason, int exit_code = cli::kExitFailed) {
+    task_.exit_code = exit_code;
     task_.result = result;
     task_.report.reason = std::move(reason);
   }
@@ -373,7 +353,6 @@ class OneRenewal {
   Instant renewed_at_{};
   bool has_begun_ = false;
   bool is_in_rotation_ = false;
-  bool can_undo_ = true;
 };
 
 /// Returns the tasks that are to be renewed, beginning with those that get requests.

@@ -22,14 +22,12 @@ struct RenewRun {
   // skipped.
   bool are_named = false;
   bool is_reload = false;
-  // The command watches a task for this long if the task's version of shoal has no probation of its own.
+  // The command assumes this worker.probation when it checks that its token will last.
   Duration probation{};
   // When systemd runs a reload, this is where the unit's WorkingDirectory leads now. Otherwise it is empty.
   std::string unit_directory{};
   // In a service manager's reload, these are the variables of the task's unit. See admin::RenewRequest::variables.
   std::optional<std::string> variables{};
-  // These are the names of the unit's variables that the task did not get with these values at its start.
-  std::vector<std::string> changed_variables{};
 };
 
 /// Prints a line for each step, unless the format is JSON.

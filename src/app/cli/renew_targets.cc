@@ -55,17 +55,6 @@ std::optional<cli::Outcome> find_reachable(Client& client, std::string_view name
     auto members = client.ask<std::vector<admin::Member>>(request::kMembers);
     if (!members.ok()) return cli::failed(members.error());
     out.members = std::move(members.value());
-    // After an upgrade, the sidecar may still run a version without `shoal renew`. If so, relay through a local task
-    // that already runs the new version.
-    if (!cli::is_without_gossip(out.members) && lacks_renew(client, out.socket)) {
-      const auto is_newer = [&client](const std::string& socket) { return !lacks_renew(client, socket); };
-      const auto newer = std::find_if(here.begin(), here.end(), is_newer);
-      if (newer == here.end()) {
-        return cli::failed(cli::kExitFailed,
-                           "the running shoal is too old for `shoal renew`; restart it, or use --join");
-      }
-      out.socket = *newer;
-    }
     for (const admin::Member& member : out.members) out.sockets[member.name] = out.socket;
   }
   // Ignore a failure here, because tasks must remain renewable while no sidecar responds.
@@ -111,10 +100,10 @@ std::optional<cli::Outcome> find_own_task(Client& client, std::vector<cli::TaskR
   const ControlChoice choice = choose_control_socket(client, false);
   if (choice.failure && choice.candidates.empty()) return choice.failure;
   if (!choice.failure && !client.has_observer) {
-    if (const auto body = client.at(choice.socket).call(request::kMembers); !body.ok())
-      return cli::failed(body.error());
-    if (auto task = task_at(client, choice.socket)) {
-      tasks.push_back(*std::move(task));
+    auto status = client.at(choice.socket).ask<admin::Status>(request::kStatus);
+    if (!status.ok()) return cli::failed(status.error());
+    if (status->task) {
+      tasks.push_back({status->name, choice.socket});
       return std::nullopt;
     }
   }
@@ -124,18 +113,9 @@ std::optional<cli::Outcome> find_own_task(Client& client, std::vector<cli::TaskR
 
 }  // namespace
 
-bool lacks_renew(const Client& client, const std::string& socket) {
-  const auto body =
-      client.at(socket).call(request::kRenew, to_json(admin::RenewRequest{{}, admin::RenewAction::kCheck}));
-  return !body.ok() && body.error().kind == ErrorKind::kTooOld;
-}
-
 Result<admin::RenewReport> ask_about_renewal(Client& client, const std::string& task, admin::RenewAction action,
                                              std::uint64_t id) {
-  auto report = client.ask<admin::RenewReport>(request::kRenew, to_json(admin::RenewRequest{task, action, id}));
-  // A poll may go through an older member than the request that began the renewal, and is then no refusal.
-  const bool is_too_old = !report.ok() && report.error().kind == ErrorKind::kTooOld;
-  return is_too_old && action != admin::RenewAction::kPoll ? admin::too_old_to_renew() : report;
+  return client.ask<admin::RenewReport>(request::kRenew, to_json(admin::RenewRequest{task, action, id}));
 }
 
 Result<admin::RenewReport> ask_to_reload(Client& client, const std::string& task, std::uint64_t id,
@@ -150,25 +130,19 @@ Result<admin::RenewReport> ask_to_reload(Client& client, const std::string& task
   }
 }
 
-std::optional<cli::TaskRenewal> task_at(const Client& client, const std::string& socket) {
-  const auto status = client.at(socket).ask<admin::Status>(request::kStatus);
-  if (!status.ok() || !status.value().task) return std::nullopt;
-  return cli::TaskRenewal{status.value().name, socket};
-}
-
 std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice, Client& client,
                                                 std::vector<cli::TaskRenewal>& tasks) {
   if (choice.names.empty() && choice.tags.empty() && choice.backend.empty()) return find_own_task(client, tasks);
   ReachableTasks reach;
   if (auto failure = find_reachable(client, choice.names.empty() ? "" : choice.names[0], reach)) return failure;
   admin::ShareAnswer shares;  // This provides each sidecar's default backend and traffic split.
-  std::string why_no_rule;
+  std::optional<Error> why_no_rule;
   if (!choice.backend.empty()) {
     ask_for_unknown_backends(client, choice, reach);
     Client member = client.at(reach.socket);
     auto answer = ShareClient(member, choice.backend).fetch();
     if (answer.ok()) shares = std::move(answer.value());
-    if (!answer.ok() && answer.error().kind != ErrorKind::kTooOld) why_no_rule = answer.error().message;
+    if (!answer.ok()) why_no_rule = answer.error();
   }
   cli::TaskChoice chosen = cli::choose_tasks(choice, reach.members, reach.servers, shares.sidecars);
   for (const std::string& warning : chosen.warnings) client.host.print_problem("warning: " + warning);
@@ -181,9 +155,9 @@ std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice,
         "name the tasks to renew them anyway");
   }
   const bool spares_standby = choice.names.empty() && choice.tags.empty();
-  if (spares_standby && !why_no_rule.empty() && chosen.tasks.size() > 1) {
-    chosen.errors.push_back("it is not known which tasks are on standby (" + why_no_rule +
-                            "); try again, or name the tasks");
+  if (spares_standby && why_no_rule && chosen.tasks.size() > 1) {
+    return cli::failed(why_no_rule->code, "nothing was changed, because it is not known which tasks are on standby (" +
+                                              why_no_rule->message + "); try again, or name the tasks");
   }
   const cli::TaskTable table(reach.servers, reach.members);
   if (choice.names.empty()) refuse_silent_tasks(choice, table, chosen.errors);

@@ -22,12 +22,6 @@ namespace shoal::app {
 [[nodiscard]] std::optional<cli::Outcome> find_tasks_to_renew(const cli::SteerOptions& choice, Client& client,
                                                               std::vector<cli::TaskRenewal>& tasks);
 
-/// Returns the task that listens on `socket`, or nullopt if the listener is not a task or does not respond.
-[[nodiscard]] std::optional<cli::TaskRenewal> task_at(const Client& client, const std::string& socket);
-
-/// Returns true if the shoal at `socket` is too old to support `shoal renew`.
-[[nodiscard]] bool lacks_renew(const Client& client, const std::string& socket);
-
 /// Begins a reload that brings the variables of the task's unit, as admin::encode_variables() has written them.
 [[nodiscard]] Result<admin::RenewReport> ask_to_reload(Client& client, const std::string& task, std::uint64_t id,
                                                        std::string_view variables);

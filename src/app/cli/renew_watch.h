@@ -26,8 +26,6 @@ class RenewWatch {
   void set_watched(const cli::TaskRenewal& task, bool is_watched);
 
   [[nodiscard]] const std::optional<cli::Casualty>& casualty() const { return judge_.casualty(); }
-  [[nodiscard]] bool has_seen_requests(const std::string& task) const { return judge_.has_seen_requests(task); }
-  [[nodiscard]] bool awaits_answer() const { return judge_.awaits_answer(); }
   /// Returns true if the last snapshot shows a watched task that HAProxy gives less than its full weight, because of
   /// task.warm_up.
   [[nodiscard]] bool is_any_warming_up() const { return is_any_warming_up_; }

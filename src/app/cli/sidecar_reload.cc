@@ -1,7 +1,5 @@
 #include "app/cli/sidecar_reload.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <csignal>
 #include <utility>
@@ -27,8 +25,6 @@ namespace {
 constexpr Duration kSidecarReloadDefault = 80s;
 // A proxy is ready for systemd as soon as HAProxy is up, which is a moment before its sidecar has started.
 constexpr Duration kSidecarStartMost = 10s;
-// Another version of shoal may never post a report, so the wait for its first one is shorter.
-constexpr Duration kOtherVersionStartMost = 1s;
 constexpr std::size_t kReloadReportBytesMax = std::size_t{4} << 20;
 
 /// Returns the sidecar that `pid` has started, or 0.
@@ -77,10 +73,8 @@ class SidecarReload {
     // /proc hides a process's descriptors whenever it hides its environment.
     const bool is_hidden =
         running_.empty() && !reactor::read_file("/proc/" + std::to_string(shoal_.pid) + "/environ", 1).ok();
-    const bool is_own_version = !is_hidden && reactor::same_program(shoal_.pid, ::getpid());
-    const auto has_started = [this] { return find_report() && !report_->is_starting; };
-    if (!is_hidden) wait(std::min(timeout, kOtherVersionStartMost), has_started);
-    if (is_own_version || report_) wait(std::min(timeout, kSidecarStartMost), has_started);
+    if (!is_hidden)
+      wait(std::min(timeout, kSidecarStartMost), [this] { return find_report() && !report_->is_starting; });
 
     if (const Result<void> sent = reactor::signal_process(shoal_.pid, SIGHUP); !sent.ok()) {
       faults_.push_back(name_ + " cannot be told to reload: " + sent.error().message + "; run this as its user");
@@ -92,11 +86,10 @@ class SidecarReload {
     } else {
       for (const config::Problem& error : loaded_.errors) add_refusal(error.text);
       const std::string unknown = name_ + " got SIGHUP, but only its log shows whether all changes are in force: ";
-      if (is_own_version) {
-        faults_.push_back(unknown + "its sidecar has not started; correct the error in that log");
+      if (is_hidden) {
+        warnings_.push_back(unknown + "/proc hides it from this user; run this as its user");
       } else {
-        warnings_.push_back(unknown + (is_hidden ? "/proc hides it from this user; run this as its user"
-                                                 : "it runs an older shoal; restart it with this version"));
+        faults_.push_back(unknown + "its sidecar has not started; correct the error in that log");
       }
     }
     // The variables of a shell or of another unit say nothing about the process's unit.

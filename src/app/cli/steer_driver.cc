@@ -22,19 +22,6 @@ namespace {
 constexpr Duration kWarningWait = 1s;        // This is short because the query only serves to print a warning.
 constexpr Duration kEjectionQueryWait = 3s;  // Querying all sidecars through etcd can take 2.5 s.
 
-/// Fetches the member list and the servers of all sidecars.
-Result<cli::ClusterSnapshot> fetch_tasks(const cli::SteerOptions& command, Client& client) {
-  Result<cli::ClusterSnapshot> cluster = client.fresh_cluster(request::kSteer.timeout);
-  if (cluster.ok() || command.waits || cluster.error().code != cli::kExitFailed) return cluster;
-  // The running shoal is too old to query all sidecars. Fall back to /v1/servers, which covers only one sidecar.
-  auto members = client.ask<std::vector<admin::Member>>(request::kMembers);
-  auto servers = client.ask<std::vector<admin::Server>>(request::kServers);
-  if (!members.ok()) return members.error();
-  cli::ClusterSnapshot own{std::move(members.value()), {}};
-  if (servers.ok()) own.sidecars.emplace_back().servers = std::move(servers.value());
-  return own;
-}
-
 /// Fetches each sidecar's traffic rules and default backend. Returns an empty list if they are not needed to select the
 /// tasks, or if the query fails.
 std::vector<admin::SidecarShares> fetch_shares(const cli::SteerOptions& command, Client& client) {
@@ -64,33 +51,37 @@ bool is_leaving_or_left(Client& client, const std::string& task) {
 }
 
 struct SteerResult {
-  std::string error{};  // This is empty on success.
+  std::string error{};               // This is empty on success.
+  int exit_code = cli::kExitFailed;  // This counts only with `error`.
   bool task_is_stopping = false;
 };
 
-/// Sends the command to one task. Sets `is_lost` if the client's shoal does not respond, so later calls are skipped.
-SteerResult steer_one(const cli::SteerOptions& command, Client& client, const std::string& task, bool& is_lost) {
-  if (is_lost) return {"skipped: the running shoal does not answer"};
+/// Sends the command to one task. If the client's shoal does not respond, sets `lost` to the exit code for that, so
+/// that later calls are skipped.
+SteerResult steer_one(const cli::SteerOptions& command, Client& client, const std::string& task, int& lost) {
+  if (lost != 0) return {"skipped: the running shoal does not answer", lost};
   const std::string body = to_json(admin::SteerRequest{task, command.wish, command.stop});
   const Result<cli::ControlReply> reply = client.send_to_each({client.socket()}, request::kSteer, body).front();
-  is_lost = !reply.ok();
-  if (is_lost) return {reply.error().message};
+  if (!reply.ok()) {
+    lost = reply.error().code;
+    return {reply.error().message, lost};
+  }
   if (cli::is_confirmation(reply.value())) return {};
   const Error error = cli::error_in(reply.value());
-  if (error.kind != ErrorKind::kStopping && !is_leaving_or_left(client, task)) return {error.message};
+  if (error.kind != ErrorKind::kStopping && !is_leaving_or_left(client, task)) return {error.message, error.code};
   if (command.wish != "ready") return {};  // A stopping task leaves rotation anyway.
-  return {std::string(admin::kTaskIsStopping), true};
+  return {std::string(admin::kTaskIsStopping), cli::kExitFailed, true};
 }
 
 /// Sends the command to one task. A task on this host that uses etcd without gossip is reached through its own control
 /// socket, and any other task through the member that `client` talks to.
 SteerResult steer_by_best_way(const cli::SteerOptions& command, Client& client, const EtcdTasks& direct,
-                              const std::string& task, bool& is_lost) {
+                              const std::string& task, int& lost) {
   const std::string socket = direct.socket_of(task);
-  if (socket.empty()) return steer_one(command, client, task, is_lost);
+  if (socket.empty()) return steer_one(command, client, task, lost);
   Client own = client.at(socket);
-  bool is_task_lost = false;
-  return steer_one(command, own, task, is_task_lost);
+  int task_lost = 0;
+  return steer_one(command, own, task, task_lost);
 }
 
 /// Sends the command to each task, and returns the tasks for which it succeeded.
@@ -99,9 +90,9 @@ std::vector<std::string> steer_each(const cli::SteerOptions& command, Client& cl
   json.key("tasks");
   json.begin_array();
   std::vector<std::string> done;
-  bool is_lost = false;
+  int lost = 0;
   for (const std::string& task : tasks) {
-    const auto [error, task_is_stopping] = steer_by_best_way(command, client, direct, task, is_lost);
+    const auto [error, exit_code, task_is_stopping] = steer_by_best_way(command, client, direct, task, lost);
     if (task_is_stopping && command.names.empty()) {
       out.errors.push_back("note: " + plain_text(task) + " is skipped: " + error);
       continue;
@@ -114,12 +105,14 @@ std::vector<std::string> steer_each(const cli::SteerOptions& command, Client& cl
       done.push_back(task);
       out.out += plain_text(task) + ": " + (command.stop ? "stop" : command.wish) + "\n";
     } else {
-      out.exit_code = cli::kExitFailed;
+      cli::add_failure(out, exit_code);
       out.errors.push_back(plain_text(task) + ": " + error);
     }
   }
   json.end_array();
-  if (done.empty()) out.exit_code = cli::kExitFailed;
+  const bool is_partly_done = !done.empty() && out.exit_code != 0;
+  const bool are_all_skipped = done.empty() && out.exit_code == 0;
+  if (is_partly_done || are_all_skipped) out.exit_code = cli::kExitFailed;
   return done;
 }
 
@@ -144,7 +137,7 @@ std::string last_server_warning(Client& client, std::string_view name, bool stop
 /// declines, and nullopt to proceed.
 std::optional<cli::Outcome> ask_about_one_task(const cli::SteerOptions& command, Client& client) {
   if (!may_need_consent(command)) return std::nullopt;
-  const Result<cli::ClusterSnapshot> cluster = fetch_tasks(command, client);
+  const Result<cli::ClusterSnapshot> cluster = client.fresh_cluster(request::kSteer.timeout);
   // Skip the prompt if the query fails, because the command must work even when no sidecar responds.
   if (!cluster.ok()) return std::nullopt;
   const std::vector<admin::Server> servers = cluster.value().servers();
@@ -156,7 +149,7 @@ std::optional<cli::Outcome> ask_about_one_task(const cli::SteerOptions& command,
 std::optional<Result<cli::ControlReply>> steer_directly(const cli::SteerOptions& command, Client& client) {
   EtcdTasks direct(client);
   if (direct.processes().empty()) return std::nullopt;
-  Result<cli::ClusterSnapshot> cluster = fetch_tasks(command, client);
+  Result<cli::ClusterSnapshot> cluster = client.fresh_cluster(request::kSteer.timeout);
   if (!cluster.ok()) cluster = cli::ClusterSnapshot();
   direct.join(cluster.value(), command.names);
   const std::vector<std::string> tasks = cli::choose_tasks(command, cluster->members, cluster->servers(), {}).tasks;
@@ -213,7 +206,7 @@ std::string why_not_to_stop(const cli::SteerOptions& command, const cli::Cluster
 
 cli::Outcome steer_set(const cli::SteerOptions& command, Client& client) {
   EtcdTasks direct(client);
-  Result<cli::ClusterSnapshot> cluster = fetch_tasks(command, client);
+  Result<cli::ClusterSnapshot> cluster = client.fresh_cluster(request::kSteer.timeout);
   if (!cluster.ok()) return cli::failed(cluster.error());
   direct.join(cluster.value(), command.names);
   const std::vector<admin::Server> servers = cluster.value().servers();
@@ -267,9 +260,9 @@ void stop_tasks_through(Client& client, std::vector<std::string> tasks, cli::Wai
   command.wish = "drain";
   command.stop = true;
   goal.ends_with_asked_task = put_asked_task_last(client, tasks);
-  bool is_lost = false;
+  int lost = 0;
   for (const std::string& task : tasks) {
-    const std::string error = steer_one(command, client, task, is_lost).error;
+    const std::string error = steer_one(command, client, task, lost).error;
     if (error.empty()) {
       goal.names.insert(std::lower_bound(goal.names.begin(), goal.names.end(), task), task);
     } else {

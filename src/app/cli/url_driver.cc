@@ -18,8 +18,7 @@ struct UrlAnswer {
 };
 
 /// Returns the host and path, truncated to fit into a query. Every route is shorter than this limit, so truncation
-/// cannot change which route matches. A port that a client would put into its Host header follows as #PORT, which an
-/// older proxy takes for a fragment.
+/// cannot change which route matches. A port that a client would put into its Host header follows as #PORT.
 std::string lookup_subject(const route::Url& url) {
   const bool has_port = url.port != 0 && url.port != (url.scheme == "https" ? 443 : 80);
   const std::string end = has_port ? "#" + std::to_string(url.port) : "";

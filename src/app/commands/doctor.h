@@ -28,7 +28,7 @@ inline constexpr std::string_view kHelp =
     "Usage: shoal doctor [-c FILE] [-o json] [HAPROXY.CFG]...\n"
     "       shoal doctor --diff [-c FILE] [--backend BACKEND]... [HAPROXY.CFG]...\n\n"
     "Reports every problem with its effect and its fix, and changes nothing. Run it as the user that\n"
-    "shoal runs as. Exits 0 if nothing is wrong (a drain is not a problem), otherwise 1.\n\n"
+    "shoal runs as.\n\n"
     "Examples:\n"
     "  shoal doctor                                   # Check each shoal on this host.\n"
     "  shoal doctor --join 10.0.0.10                  # Check each proxy and sidecar of a cluster.\n"
@@ -44,6 +44,11 @@ inline constexpr std::string_view kDetails =
     "  running, it tests the seeds and HAProxy's socket directly. Given HAProxy's files or directories,\n"
     "  it checks only those, and nothing has to run. With --join, it also names the proxies and sidecars\n"
     "  that could not be asked. Under systemd, it reports shoal's units that fail or keep restarting.\n\n";
+
+inline constexpr std::string_view kExitCodes =
+    "Exit codes: 0 nothing is wrong (a drain is not a problem); 1 something is wrong; 64 usage.\n"
+    "With --diff: 0 nothing to do; 1 a patch or a decision is due, or shoal refused; 69 no patch can be\n"
+    "made; 75 shoal did not respond in time; 78 bad settings.\n";
 
 using Options = DoctorOptions;
 
@@ -115,6 +120,7 @@ inline constexpr cli::Command kCommand{
     .overview = "  shoal doctor                          Find what is wrong, and how to fix it.\n",
     .help = kHelp,
     .details = kDetails,
+    .exit_codes = kExitCodes,
     .completion = {.summary = "find problems and their fixes", .operands = cli::Completion::Offer::kFiles},
     .usage = "shoal doctor [-c FILE] [--diff] [--backend BACKEND]... [HAPROXY.CFG]...",
     .flags = kFlags,

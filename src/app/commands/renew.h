@@ -47,8 +47,8 @@ inline constexpr std::string_view kHelp =
 
 inline constexpr std::string_view kDetails =
     "Choosing tasks:\n"
-    "  NAME is a task's node name, or its server's name in HAProxy. If one task is unknown, attached or\n"
-    "  too old, nothing is changed. With etcd alone, the command reaches only the tasks of this host.\n\n"
+    "  NAME is a task's node name, or its server's name in HAProxy. If one task is unknown or attached,\n"
+    "  nothing is changed. With etcd alone, the command reaches only the tasks of this host.\n\n"
     "The old worker:\n"
     "  It serves until the new one is ready, and takes over again if the new one fails within\n"
     "  worker.probation (10s). It is stopped first if its port cannot change, or with\n"
@@ -60,9 +60,6 @@ inline constexpr std::string_view kDetails =
     "                            worker gets SIGHUP instead.\n"
     "                            A proxy or sidecar gets SIGHUP. The command waits for the result\n"
     "                            (--timeout, by default 80s), and fails if a change is not in force.\n\n";
-
-/// This is the default of worker.probation, for --reload, which reads no settings.
-inline constexpr Duration kProbationOfOlderTasks = 10s;
 
 struct Options {
   std::vector<std::string> names;
@@ -118,11 +115,9 @@ inline int run(const Options& options, CommandContext& context) {
   reactor::make_undumpable();
   if (how.is_reload) {
     const auto pid = static_cast<pid_t>(options.reload_pid);
-    how.probation = kProbationOfOlderTasks;
     if (reactor::environment_variable("MAINPID") == std::to_string(pid)) {
       // systemd runs this command in the unit's WorkingDirectory, which is the root unless the unit names another one.
       if (const std::string directory = reactor::real_path("."); directory.size() > 1) how.unit_directory = directory;
-      how.changed_variables = variables_changed_since_start(pid);
       reactor::give_dynamic_user_a_home();  // The task has done the same.
       how.variables = admin::encode_variables(reactor::environment());
     }

@@ -49,8 +49,8 @@ inline constexpr std::string_view kDetails =
 
 inline constexpr std::string_view kExitCodes =
     "Exit codes: 0 all steps passed; 1 the new tasks failed, or the rollout was refused or overruled; 64 usage;\n"
-    "69 shoal is not running, or became unreachable; 75 no verdict within --timeout, or shoal did not respond\n"
-    "at the start; 78 bad settings; 128+n signal n arrived. After 69, 75 or a signal the share stays.\n";
+    "69 shoal is not running, or could no longer be asked; 75 no verdict within --timeout, or shoal did not\n"
+    "respond; 78 bad settings; 128+n signal n arrived. After 69, 75 or a signal the share stays.\n";
 
 inline constexpr std::size_t kStepsMax = 100;
 

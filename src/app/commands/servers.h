@@ -62,7 +62,8 @@ inline bool is_task_without_gossip(Client& client) {
   return cli::is_without_gossip(members) && members[0].role() == MemberRole::kTask;
 }
 
-/// Fills in the servers' tags from the member list, because an older shoal omits them from /v1/servers.
+/// Fills in the servers' tags from the member list, because a row lacks them if they did not fit into the
+/// sidecar's answer, or if a task reports on itself.
 inline std::string with_tags(Client& client, const std::string& body) {
   std::vector<admin::Server> servers;
   const auto lacks_tags = [](const admin::Server& server) { return !server.tags && !server.node.empty(); };

@@ -37,16 +37,10 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
   return config::in_quotes(words[1]) + " is not a weight; write 1 to 256. `shoal drain` takes a task out of rotation";
 }
 
-inline cli::Outcome tell(const cli::ControlReply& reply, cli::Format format) {
-  if (reply.status != 400) return cli::tell_done(reply, format);
-  return cli::failed(cli::kExitFailed,
-                     "the running shoal is too old to change a weight; ask a newer one, or use --join");
-}
-
 inline cli::Outcome ask(const Options& options, Client& client) {
   const admin::SteerRequest request{options.name, {}, false, static_cast<std::uint16_t>(options.weight)};
   if (auto failure = client.connect(options.name)) return *failure;
-  return client.tell({"/v1/steer"}, tell, to_json(request));
+  return client.tell({"/v1/steer"}, cli::tell_done, to_json(request));
 }
 
 inline constexpr cli::Command kCommand{

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "admin/api_error.h"
 #include "announce/codec.h"
 #include "announce/report_codec.h"
 #include "app/control/packed_text.h"
@@ -76,8 +77,7 @@ void CallServer::begin(const Call& call, const announce::CallRequest& request, c
                        const Result<trust::Grant>& grant) {
   const admin::ApiReply reply(*this, call.number);
   const admin::ApiEndpoint* const endpoint = admin::find_endpoint(request.path);
-  if (endpoint == nullptr)
-    return reply.fail(404, "the proxy is too old for this command; update shoal there", ErrorKind::kTooOld);
+  if (endpoint == nullptr) return reply.fail(404, admin::kNoSuchPath, ErrorKind::kTooOld);
   const std::string refusal = grant.ok() ? trust::refusal_of_request(grant.value(), *endpoint, request.body, directory_)
                                          : grant.error().message;
   const std::string token = grant.ok() ? trust::id_text(grant.value().id) : "";

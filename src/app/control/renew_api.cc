@@ -44,7 +44,8 @@ void RenewApi::fetch(const admin::RenewRequest& request, const std::string& rece
     return reply.json(to_json(admin::RenewReport{admin::RenewState::kStopping, "the task has exited"}));
   }
   if (member->role() != MemberRole::kTask) return reply.fail(409, "this member is not a task");
-  if (wire::tag_value(member->meta(), kShoalTag).empty()) return reply.json(to_json(admin::too_old_to_renew()));
+  if (wire::tag_value(member->meta(), kShoalTag).empty())
+    return reply.fail(409, admin::kMemberTooOld, ErrorKind::kTooOld);
 
   const auto done = [this, request, received, reply](std::optional<Bytes> payload) {
     --pending_;
@@ -52,9 +53,7 @@ void RenewApi::fetch(const admin::RenewRequest& request, const std::string& rece
     const auto part = announce::decode_report_part(*payload);
     // A task that refuses the command responds as to `shoal drain`.
     const auto refusal = part && part->is_report ? std::nullopt : announce::decode_steering_answer(*payload);
-    if (refusal && admin::kind_of_released_text(refusal->reason_text) == ErrorKind::kDenied)
-      return reply.fail(403, refusal->reason_text.view());
-    if (part && !part->is_report) return reply.json(to_json(admin::too_old_to_renew()));
+    if (refusal) return reply.fail(refusal->refusal == ErrorKind::kDenied ? 403 : 409, refusal->reason_text.view());
     if (!part || part->text.empty() || part->size > kRenewReportBytesMax) {
       return reply.fail(503, "the task's answer is malformed");
     }

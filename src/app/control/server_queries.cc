@@ -53,6 +53,8 @@ announce::ServerNote note_of(const admin::Server& server) {
   out.proxies_standby = server.proxies_standby;
   out.proxies_excused = server.proxies_excused;
   out.lacks_spare_slot = server.lacks_spare_slot.value_or(false);
+  out.is_backend_in_maintenance = server.is_backend_in_maintenance.value_or(false);
+  out.is_warming_up = server.is_warming_up.value_or(false);
   out.backup = server.backup;
   std::array<std::uint8_t, swim::kMetaBytesMax> memory{};
   if (server.tags) static_cast<void>(out.tags.assign(encode_meta(*server.tags, memory)));
@@ -68,7 +70,6 @@ admin::Server server_of(const announce::ServerNote& note) {
   out.weight = note.weight;
   out.state.decode(note.state.view());
   out.reason = note.reason.view();
-  classify_text(out);
   out.proxies = note.proxies;
   out.proxies_in_rotation = note.proxies_in_rotation;
   if (note.is_counted) out.requests_now = note.requests_now;
@@ -86,6 +87,8 @@ admin::Server server_of(const announce::ServerNote& note) {
   out.proxies_standby = note.proxies_standby;
   out.proxies_excused = note.proxies_excused;
   if (note.lacks_spare_slot) out.lacks_spare_slot = true;
+  if (note.is_backend_in_maintenance) out.is_backend_in_maintenance = true;
+  if (note.is_warming_up) out.is_warming_up = true;
   out.backup = note.backup;
   admin::TagPairs tags;
   const auto add = [&tags](std::string_view name, std::string_view value) { tags.emplace_back(name, value); };

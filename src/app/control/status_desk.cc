@@ -37,7 +37,9 @@ StatusDesk::StatusDesk(reactor::Loop& loop, const config::Config& config, Gossip
       haproxies.list([this, reply, found = own](const admin::Haproxies& list) mutable {
         for (const admin::ListedHaproxy& haproxy : list.listed) {
           if (!haproxy.is_absent || haproxy.sidecar == gossip_.name()) continue;
-          found.emplace_back(admin::absence_finding(haproxy)).node = gossip_.name();
+          admin::Finding& finding = found.emplace_back(admin::absence_finding(haproxy));
+          finding.node = gossip_.name();
+          finding.is_of_cluster = true;
         }
         reply.json(to_json(found));
       });

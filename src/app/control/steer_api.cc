@@ -90,8 +90,7 @@ void SteerApi::on_steer_response(admin::ApiReply reply, std::optional<Bytes> pay
   }
   const auto answer = announce::decode_steering_answer(*payload);
   if (!answer) return reply.fail(409, "malformed response from the task; check its version of shoal");
-  const std::string_view reason = answer->reason_text.view();
-  answer->accepted ? reply.done() : reply.fail(409, reason, admin::kind_of_released_text(reason));
+  answer->accepted ? reply.done() : reply.fail(409, answer->reason_text.view(), answer->refusal);
 }
 
 }  // namespace shoal::app

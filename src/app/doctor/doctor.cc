@@ -213,26 +213,23 @@ Asked look_at_shoals(Client& client, const std::vector<std::string>& sockets, Un
     if (error.kind == ErrorKind::kAbsent) continue;
     ++asked.silent;
     const bool hangs = error.kind == ErrorKind::kSilent;
-    out.push_back({sockets[i],
-                   error.kind == ErrorKind::kGarbled ? "the program on this socket is not shoal, or an older version"
-                                                     : without_place(error.message, sockets[i]),
-                   "its checks were skipped",
+    out.push_back({sockets[i], without_place(error.message, sockets[i]), "its checks were skipped",
                    hangs ? "check whether the process has just exited, is stopped (SIGSTOP) or starved of CPU" : ""});
   }
   const auto statuses = client.ask_each<admin::Status>(answering, request::kStatus);
   for (std::size_t i = 0; i < answering.size(); ++i) {
     if (statuses[i].ok()) units.on_node(statuses[i].value().name, client.host.process_at(answering[i]));
-    complete_config_findings(client.at(answering[i]), statuses[i].ok() ? statuses[i].value().sidecar : std::nullopt,
-                             of_each[i]);
+    const std::optional<admin::SidecarStatus> sidecar = statuses[i].ok() ? statuses[i].value().sidecar : std::nullopt;
+    complete_config_findings(client.loaded.config.haproxy, sidecar.value_or(admin::SidecarStatus()), of_each[i]);
     // Every shoal on this host reports the same finding about its private network, so doctor shows it once.
     std::erase_if(of_each[i], [&out](const Finding& finding) {
       return finding.about == gossip::kAboutExposure && finding.severity == admin::kInfo &&
              admin::has_finding(out, finding);
     });
     // They also all report the same absent sidecars.
-    std::erase_if(of_each[i], [&out](const Finding& finding) {
-      return admin::is_absence_finding(finding) && admin::has_finding(out, finding);
-    });
+    std::erase_if(of_each[i],
+                  [&out](const Finding& finding) { return finding.is_of_cluster && admin::has_finding(out, finding); });
+    for (Finding& finding : of_each[i]) finding.is_of_cluster.reset();
     out.insert(out.end(), of_each[i].begin(), of_each[i].end());
   }
   asked.answered = answering.size();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/servers.h"
 #include "admin/status.h"
 #include "app/inspect/config_check.h"
 #include "config/runtime_socket.h"
@@ -16,32 +15,6 @@ std::vector<admin::Finding> all_findings(const LocatedConfig& config, const admi
   std::vector<admin::Finding> out = check_config_on_disk(config, setup, check_loaded_config(config, setup));
   for (admin::Finding& finding : out) finding.setup.reset();
   return out;
-}
-
-/// Checks HAProxy's configuration on behalf of a sidecar that is too old to report its settings or to check the files.
-void check_for_older_sidecar(Client& client, const admin::SidecarStatus& sidecar, const config::Haproxy& settings,
-                             std::vector<admin::Finding>& out) {
-  const auto listed = client.ask<std::vector<admin::Server>>(request::kServers);
-  const std::vector<admin::Server> servers = listed.ok() ? listed.value() : std::vector<admin::Server>();
-  for (const admin::ProxyRow& proxy : sidecar.proxies) {
-    if (!proxy.connected) continue;
-    admin::SidecarSetup setup = doctor::setup_of(settings, proxy.socket);
-    setup.inherits_default_server = false;
-    for (const admin::Server& server : servers) {
-      admin::BackendSetup& backend = doctor::backend_in(setup, settings, server.pool);
-      backend.uses_slots = !proxy.method.empty();
-      if (server.state != admin::ServerState::kGone)
-        doctor::count_task(backend, static_cast<std::uint16_t>(server.weight));
-    }
-    const LocatedConfig config = locate_config_of(proxy, settings);
-    std::vector<admin::Finding> found = all_findings(config, setup);
-    if (config.is_found() && !found.empty()) {
-      found.push_back({client.socket(), "this sidecar is an older shoal, which does not report its settings",
-                       "HAProxy's configuration is checked against doctor's own settings",
-                       "give doctor the sidecar's settings with -c", admin::kInfo});
-    }
-    doctor::add_new_findings(found, out);
-  }
 }
 
 }  // namespace
@@ -77,11 +50,8 @@ LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Hapro
   return out;
 }
 
-void complete_config_findings(Client client, const std::optional<admin::SidecarStatus>& status,
+void complete_config_findings(const config::Haproxy& settings, const admin::SidecarStatus& sidecar,
                               std::vector<admin::Finding>& findings) {
-  const config::Haproxy& settings = client.loaded.config.haproxy;
-  const admin::SidecarStatus sidecar = status.value_or(admin::SidecarStatus());
-  if (status && !sidecar.findings) return check_for_older_sidecar(client, sidecar, settings, findings);
   std::vector<admin::Finding> own;
   std::erase_if(findings, [&](admin::Finding& finding) {
     const std::optional<admin::SidecarSetup> setup = std::exchange(finding.setup, std::nullopt);

@@ -1,14 +1,13 @@
 // Lets `shoal doctor` check HAProxy's configuration files directly. Normally the sidecar (the shoal process beside
-// HAProxy) checks them, but it may not be running, may lack permission to read them, or may be too old to have this
-// feature.
+// HAProxy) checks them, but it may not be running, or may lack permission to read them.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "admin/findings.h"
 #include "admin/status.h"
-#include "app/cli/client/client.h"
 #include "app/inspect/config_locator.h"
 #include "config/config.h"
 
@@ -18,9 +17,9 @@ namespace shoal::app {
 /// Locates the configuration files of one HAProxy that a running sidecar manages.
 [[nodiscard]] LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Haproxy& settings);
 
-/// Updates `findings`, which came from the client's shoal. If that process could not check an HAProxy configuration but
-/// doctor can read it, doctor's results replace the "not checked" finding. `status` is empty unless it is a sidecar.
-void complete_config_findings(Client client, const std::optional<admin::SidecarStatus>& status,
+/// Updates `findings`, which came from a running shoal. If that process could not check an HAProxy configuration but
+/// doctor can read it, doctor's results replace the "not checked" finding. `sidecar` is empty for a task.
+void complete_config_findings(const config::Haproxy& settings, const admin::SidecarStatus& sidecar,
                               std::vector<admin::Finding>& findings);
 
 /// Checks the configuration of each HAProxy named in `settings`. Use this when the sidecar is not running.

@@ -170,8 +170,8 @@ cli::Outcome run_doctor_diff(const DoctorOptions& command, Client& client) {
   cli::Outcome out;
   const HaproxyProgram program = HaproxyProgram::find(client.loaded.config.haproxy);
   const Result<doctor::PatchInputs> inputs = gather_patch_inputs(command, client, program, out.errors);
-  const Result<doctor::Patch> patch =
-      inputs.ok() ? doctor::plan_patch(inputs.value(), hold_script_text()) : inputs.error();
+  if (!inputs.ok()) return cli::failed(inputs.error());
+  const Result<doctor::Patch> patch = doctor::plan_patch(inputs.value(), hold_script_text());
   if (!patch.ok()) return cli::failed(kExitUnavailable, patch.error().message);
   const bool has_choices = add_choices(patch.value(), out.errors);
   for (const doctor::PatchTarget& target : inputs.value().targets) {

@@ -35,11 +35,14 @@ struct RunningSidecar {
   admin::SidecarStatus status;
 };
 
-std::vector<RunningSidecar> sidecars_at(Client& client, const std::vector<std::string>& sockets) {
+/// Sets `failure` if a process listens on one of the sockets, but does not give its status.
+std::vector<RunningSidecar> sidecars_at(Client& client, const std::vector<std::string>& sockets,
+                                        std::optional<Error>& failure) {
   auto statuses = client.ask_each<admin::Status>(sockets, request::kStatus);
   std::vector<RunningSidecar> out;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
     if (statuses[i].ok() && statuses[i]->sidecar) out.push_back({sockets[i], std::move(*statuses[i]->sidecar)});
+    if (!statuses[i].ok() && statuses[i].error().code != kExitUnavailable) failure = statuses[i].error();
   }
   return out;
 }
@@ -85,7 +88,7 @@ class InputFinder {
     reactor::fill_with_entropy(random);
     out_.new_cookie_key = base64_text(random);
     const std::vector<RunningSidecar> sidecars =
-        command_.paths.empty() ? sidecars_at(client_, control_sockets_here(client_.host, out_.settings))
+        command_.paths.empty() ? sidecars_at(client_, control_sockets_here(client_.host, out_.settings), unanswered_)
                                : std::vector<RunningSidecar>();
     if (sidecars.size() > 1) return Error{EINVAL, "several sidecars run here; choose one with -c or --control-socket"};
     if (!sidecars.empty()) sidecar_ = sidecars.front();
@@ -100,10 +103,18 @@ class InputFinder {
     return std::move(out_);
   }
 
+  /// Returns `error`, which find() has given, with an exit code. If the sidecar may be a shoal that has not answered,
+  /// that is the likelier cause, so its error is returned instead.
+  [[nodiscard]] Error with_exit_code(const Error& error) const {
+    if (sidecar_ || !unanswered_) return {kExitUnavailable, error.message};
+    return {unanswered_->code, unanswered_->message + "; without that shoal: " + error.message};
+  }
+
   /// Returns true if an HAProxy's pid or connection state, as the sidecar reports it, has changed since `find` began.
   [[nodiscard]] bool has_missed_a_reload() const {
+    std::optional<Error> ignored;
     const std::vector<RunningSidecar> now =
-        sidecar_ ? sidecars_at(client_, {sidecar_->socket}) : std::vector<RunningSidecar>();
+        sidecar_ ? sidecars_at(client_, {sidecar_->socket}, ignored) : std::vector<RunningSidecar>();
     const auto is_same = [](const admin::ProxyRow& a, const admin::ProxyRow& b) {
       return a.pid == b.pid && a.connected == b.connected;
     };
@@ -362,6 +373,7 @@ class InputFinder {
   const HaproxyProgram& program_;
   std::vector<std::string>& notes_;
   std::optional<RunningSidecar> sidecar_;
+  std::optional<Error> unanswered_;
   doctor::PatchInputs out_;
 };
 
@@ -376,7 +388,8 @@ Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command, Cl
   for (int attempt = 1;; ++attempt) {
     InputFinder finder(command, client, program, notes);
     Result<doctor::PatchInputs> inputs = finder.find();
-    if (inputs.ok() || attempt == kAttemptsMax || !finder.has_missed_a_reload()) return inputs;
+    if (inputs.ok()) return inputs;
+    if (attempt == kAttemptsMax || !finder.has_missed_a_reload()) return finder.with_exit_code(inputs.error());
     notes.resize(earlier_notes);
   }
 }

@@ -14,7 +14,7 @@
 namespace shoal::app {
 
 /// The client has the settings that the doctor command itself has loaded, and must have no errors. Remarks for the
-/// user, such as which backends were guessed, are appended to `notes`.
+/// user, such as which backends were guessed, are appended to `notes`. Error::code is an exit code.
 [[nodiscard]] Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command, Client& client,
                                                               const HaproxyProgram& program,
                                                               std::vector<std::string>& notes);

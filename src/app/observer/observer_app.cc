@@ -211,8 +211,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
 
   [[nodiscard]] std::string no_answer_text() const {
     return "the seed answers over TCP, but no member over UDP (such as " + example_ +
-           "); this machine needs outgoing UDP to the members' gossip ports, and an address in their gossip.allow. "
-           "Members older than shoal 0.2 do not answer through NAT";
+           "); this machine needs outgoing UDP to the members' gossip ports, and an address in their gossip.allow";
   }
 
   void on_member(const serf::MemberEvent& event, const serf::Member* member) override {

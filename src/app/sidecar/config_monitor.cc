@@ -240,7 +240,7 @@ void ConfigMonitor::add_findings(std::vector<admin::Finding>& out) const {
 }
 
 void ConfigMonitor::fill(admin::SidecarStatus& out) const {
-  std::vector<admin::Finding>& errors = out.findings.emplace();
+  std::vector<admin::Finding>& errors = out.findings;
   for (std::size_t i = 0; i < out.proxies.size(); ++i) {
     for (const haproxy::ConfigFile& file : instances_[i]->config.loaded.files) {
       if (out.proxies[i].config_files.size() < admin::kRowsMax) out.proxies[i].config_files.push_back(file.name);

@@ -311,8 +311,9 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
                {{"reason", report.reason}, {"fix", "put a working program in place, and renew again"}});
   }
   if (may_have_met_a_lock(progress)) {
+    report.fix_without_lock = report.fix;
     report.fix.append(report.fix.empty() ? "" : "; ");
-    report.fix.append(admin::kLockHint).append(" keeps the application from running twice, restart the task with ");
+    report.fix.append("if a lock or a pid file keeps the application from running twice, restart the task with ");
     report.fix.append("worker.renewal = \"stop-first\"");
   }
   if (progress.fault != task::RenewalFault::kNotExecutable) report.output = task_.last_output();

@@ -11,11 +11,12 @@ bool is_confirmation(const ControlReply& reply) {
   return reply.status == 200 && reader.object([&reader](std::string_view) { return reader.skip(); }) && reader.at_end();
 }
 
-Error error_in(const ControlReply& reply, const ExitCodes& codes) {
-  if (reply.status == 200) return {codes.garbled, kNoShoalAnswers, ErrorKind::kGarbled};
+Error error_in(const ControlReply& reply) {
+  if (reply.status == 200) return {kExitFailed, kNoShoalAnswers, ErrorKind::kGarbled};
   Error error = admin::error_from_json(reply.status, reply.body);
-  const bool is_later = reply.status == 503 || reply.status == 504;
-  error.code = is_later ? codes.later : reply.status == 403 ? codes.denied : codes.refused;
+  error.code = reply.status == 503 || reply.status == 504 ? kExitTemporary : kExitFailed;
+  if (reply.status == 404 && error.kind == ErrorKind::kTooOld)
+    error.message = "the running process: " + std::string(admin::kMemberTooOld);
   error.message = error.message.empty() ? "it answered " + std::to_string(reply.status) + " without a reason"
                                         : plain_text(error.message);
   return error;

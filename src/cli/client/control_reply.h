@@ -14,19 +14,11 @@ struct ControlReply {
   std::string body;
 };
 
-/// ExitCodes gives the exit code for each way in which a response can fail. New requests should use the defaults.
-struct ExitCodes {
-  int denied = kExitFailed;    // The status is 403.
-  int later = kExitTemporary;  // The status is 503 or 504.
-  int refused = kExitFailed;   // The response has any other error status.
-  int garbled = kExitFailed;   // The status is 200, but the body cannot be parsed.
-};
-
 /// Returns true if the response confirms a request that has no result. Another program on the socket may answer 200
 /// too, so the body must be a JSON object, as shoal's is.
 [[nodiscard]] bool is_confirmation(const ControlReply& reply);
 
-/// Error::code is the exit code, and the message is safe to print.
-[[nodiscard]] Error error_in(const ControlReply& reply, const ExitCodes& codes = {});
+/// Error::code is the exit code: 75 for the statuses 503 and 504, and otherwise 1. The message is safe to print.
+[[nodiscard]] Error error_in(const ControlReply& reply);
 
 }  // namespace shoal::cli

@@ -50,11 +50,6 @@ std::string why_tag_is_used(const DeployOptions& options, const admin::ShareAnsw
   if (running < count || count_where(tasks, is_chosen_new) == 0 || count_where(tasks, is_chosen_old) > 0) return {};
   const share::DeploymentRecord record(memory_of(answer).deployment);
   if (record.is_of(options.tag) && record.has_command(options.command)) return {};
-  // An older sidecar keeps no record, so this run may be the repetition of an interrupted one.
-  const auto keeps_records = [](const admin::SidecarShares& each) { return each.remembers_deployments.has_value(); };
-  if (!record.is_of(options.tag) && !std::all_of(answer.sidecars.begin(), answer.sidecars.end(), keeps_records)) {
-    return {};
-  }
   return tag + " serves already with " + tasks_text(running) +
          (record.is_of(options.tag) ? " that another command has started" : "") +
          ", so this command would not be run; give this release a new value, or use `shoal renew`. To finish a "

@@ -76,7 +76,7 @@ bool StartWatch::has_failed_anew(const DeployTask& task) const {
 }
 
 void StartWatch::note_failures(const DeployTasks& tasks) {
-  // First find the tasks that failed without reporting a reason. This happens if a task runs an older shoal, is killed,
+  // First find the tasks that failed without reporting a reason. This happens if a task is killed,
   // or is known only through etcd.
   for (const DeployTask& last : last_) {
     if (!last.is_new() || !last.failure.empty()) continue;

@@ -137,8 +137,8 @@ bool speaks_of_taken_port(std::string_view output) {
 void fit_fix_to_output(admin::RenewReport& report) {
   const std::vector<std::string>& lines = report.output.lines;
   std::string& fix = report.fix;
-  if (!report.lock_hint_at || std::any_of(lines.begin(), lines.end(), speaks_of_running_twice)) return;
-  if (!lines.empty()) fix.resize(*report.lock_hint_at);
+  if (!report.fix_without_lock || std::any_of(lines.begin(), lines.end(), speaks_of_running_twice)) return;
+  if (!lines.empty()) fix = *report.fix_without_lock;
   fix.insert(0, std::string("mend the program and renew again") + (fix.empty() ? "" : "; "));
 }
 
@@ -159,10 +159,13 @@ Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
     list.append(list.empty() ? "" : ", ").append(task.name);
     has_begun = has_begun || &list != &not_renewed || result == RenewResult::kFailed;
     has_failure = has_failure || result == RenewResult::kFailed;
-    if (task.went_well()) continue;
-    out.exit_code = kExitFailed;
-    if (result != RenewResult::kUntouched) tell_renewal_problem(task, out.errors);
+    if (task.went_well() || result == RenewResult::kUntouched) continue;
+    add_failure(out, task.exit_code);
+    tell_renewal_problem(task, out.errors);
   }
+  const auto went_well = [](const TaskRenewal& task) { return task.went_well(); };
+  const bool is_incomplete = !std::all_of(tasks.begin(), tasks.end(), went_well);
+  if (is_incomplete && (out.exit_code == 0 || !renewed.empty())) out.exit_code = kExitFailed;
   for (const TaskRenewal& task : tasks) {
     if (!has_failure || task.result != RenewResult::kRenewed || !task.report.is_untested) continue;
     out.errors.push_back(task.name + ": it runs its new program, which no request has tested; renew it again too");

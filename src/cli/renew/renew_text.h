@@ -29,6 +29,7 @@ struct TaskRenewal {
   Result result = Result::kUntouched;
   admin::RenewReport report{};
   bool has_failed_since = false;  // True if the result is kFailed although the renewal had succeeded.
+  int exit_code = kExitFailed;    // This counts unless the task went well. It is not 1 if a request got no answer.
 
   [[nodiscard]] bool went_well() const {
     return result == Result::kRenewed || result == Result::kReloaded || result == Result::kSkipped;

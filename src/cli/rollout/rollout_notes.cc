@@ -69,11 +69,6 @@ void RolloutNotes::note_sidecars(const admin::ShareAnswer& answer) {
           notes_,
           "note: the servers speak HTTP/2, and HAProxy's counters are blind to gRPC errors, which have status 200" +
               remedy);
-    const auto has_requests = [](const admin::ShareSide& side) { return side.requests > 0 && side.possible > 0; };
-    if (shares->serving.empty() && std::any_of(shares->sides.begin(), shares->sides.end(), has_requests)) {
-      keep_once(notes_, "note: the sidecar " + plain_text(sidecar.name) +
-                            " is an older version, and blind to 4xx, aborts, response times and crashes");
-    }
     for (const std::string& note : shares->notes) keep_once(notes_, "note: " + plain_text(note));
   }
 }

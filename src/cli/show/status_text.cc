@@ -199,14 +199,14 @@ std::string rules_text(const admin::SidecarStatus& s) {
 }
 
 std::string config_errors_text(const admin::SidecarStatus& s) {
-  if (!s.findings || s.findings->empty()) return {};
+  if (s.findings.empty()) return {};
   std::string out = "\nERRORS IN HAPROXY'S CONFIGURATION\n";
-  const std::size_t shown = std::min(s.findings->size(), kRowsShown);
+  const std::size_t shown = std::min(s.findings.size(), kRowsShown);
   for (std::size_t i = 0; i < shown; ++i) {
-    const admin::Finding& finding = (*s.findings)[i];
+    const admin::Finding& finding = s.findings[i];
     out += plain_text(finding.about) + ": " + plain_text(finding.seen) + "\n  fix  " + plain_text(finding.fix) + "\n";
   }
-  return out + more(shown, s.findings->size(), s.findings_left_out);
+  return out + more(shown, s.findings.size(), s.findings_left_out);
 }
 
 std::string etcd_text(const admin::EtcdStatus& e) {

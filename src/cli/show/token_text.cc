@@ -42,12 +42,6 @@ std::string refusals_text(const admin::TokenList& list) {
   return out;
 }
 
-Outcome failure_of(const ControlReply& reply) {
-  if (reply.status == 200) return failed(kExitFailed, kNoShoalAnswers);
-  const bool is_too_old = error_in(reply).kind == ErrorKind::kTooOld;
-  return is_too_old ? failed(kExitFailed, "the running shoal is too old for tokens; update it") : tell_failure(reply);
-}
-
 }  // namespace
 
 Outcome show_new_token(const admin::NewToken& token, Format format) {
@@ -56,18 +50,18 @@ Outcome show_new_token(const admin::NewToken& token, Format format) {
 
 Outcome tell_new_token(const ControlReply& reply, Format format) {
   admin::NewToken token;
-  return reply.status == 200 && from_json(reply.body, token) ? show_new_token(token, format) : failure_of(reply);
+  return reply.status == 200 && from_json(reply.body, token) ? show_new_token(token, format) : tell_failure(reply);
 }
 
 Outcome tell_token_list(const ControlReply& reply, Format format) {
   admin::TokenList list;
-  if (reply.status != 200 || !from_json(reply.body, list)) return failure_of(reply);
+  if (reply.status != 200 || !from_json(reply.body, list)) return tell_failure(reply);
   return {0, format.json ? to_json(list) + "\n" : token_table(list.tokens) + refusals_text(list), {}};
 }
 
 Outcome tell_revocation(const ControlReply& reply, Format format) {
   admin::RevokedToken result;
-  if (reply.status != 200 || !from_json(reply.body, result)) return failure_of(reply);
+  if (reply.status != 200 || !from_json(reply.body, result)) return tell_failure(reply);
   const std::string id = plain_text(result.about.id);
   Outcome out{0, "The token " + id + " is revoked at " + list_cell(result.confirmed_by, "") + ".\n", {}};
   if (format.json) out.out = to_json(result) + "\n";

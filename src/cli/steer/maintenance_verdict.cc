@@ -67,10 +67,8 @@ std::optional<SidecarResult> result_of(const admin::MaintenanceRequest& request,
     return result_of_proxy(request, sidecar);
   }
   if (request.wish == "ready" || !may_have_servers(sidecar.name, request.backend, lists)) return std::nullopt;
-  if (!sidecar.error.empty()) {
-    return SidecarResult{"too_old", kExitFailed,
-                         "its version of shoal is too old to show the page, so it keeps sending requests; upgrade it"};
-  }
+  if (sidecar.error_kind == ErrorKind::kTooOld) return SidecarResult{"too_old", kExitFailed, sidecar.error};
+  if (!sidecar.error.empty()) return SidecarResult{"refused", kExitFailed, sidecar.error};
   return SidecarResult{
       "unable", kExitFailed,
       "it keeps sending requests, because only `shoal proxy` with Lua in its HAProxy can show the page"};

@@ -69,7 +69,7 @@ class TaskTable {
 };
 
 /// Adds what the member list knows to a sidecar's servers: the names of running tasks whose etcd keys are all that the
-/// sidecar has, and the tags that an older sidecar omits.
+/// sidecar has, and the tags that did not fit into the sidecar's answer.
 void complete_servers(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members);
 
 [[nodiscard]] bool is_living_task(const admin::Member& member);

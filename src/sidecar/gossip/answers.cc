@@ -10,6 +10,12 @@ using announce::Reason;
 using announce::ReasonText;
 using announce::TaskState;
 
+template <typename AnyAnswer>
+void quote_reason(const announce::Standing& standing, AnyAnswer& answer) {
+  answer.reason_text = standing.reason_text;
+  answer.by_operator = standing.by_operator;
+}
+
 /// The part of an answer that all have.
 template <typename AnyAnswer>
 AnyAnswer begin(const announce::Standing& standing, bool is_pending) {
@@ -19,7 +25,7 @@ AnyAnswer begin(const announce::Standing& standing, bool is_pending) {
   answer.proxies_total = standing.proxies_total;
   answer.watch = standing.watch;
   answer.pending = is_pending;
-  if (is_pending) answer.reason_text = standing.reason_text;
+  if (is_pending) quote_reason(standing, answer);
   return answer;
 }
 
@@ -67,9 +73,11 @@ announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord
       is_claim(asked, record) || is_another_start(asked, record) ? announce::MoveStage::kMoving : standing.move;
   answer.holds = standing.holds;
   if (standing.lacks_route) answer.proxies_in_rotation = 0;
-  if (is_pending && is_claim(asked, record))
+  if (is_pending && is_claim(asked, record)) {
     answer.reason_text =
         ReasonText("the task has not answered the sidecar's query; check that its gossip port is open");
+    answer.by_operator = false;
+  }
   if (is_pending || is_claim(asked, record)) {
     answer.pending = true;
   } else if (is_another_start(asked, record)) {
@@ -86,13 +94,15 @@ announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord
   } else if (is_in_force(record.announcement->state, standing)) {
     answer.accepted = true;
     const bool is_idle = standing.proxies_in_rotation == 0 && answer.proxies_in_rotation > 0;
-    if (is_idle && record.announcement->state == TaskState::kReady)
-      answer.reason_text =
-          ReasonText(standing.proxies_ejected > 0 ? announce::kEjectedReason : announce::kOnStandbyReason);
+    if (is_idle && record.announcement->state == TaskState::kReady) {
+      const bool is_ejected = standing.proxies_ejected > 0;
+      answer.idle = is_ejected ? announce::Idle::kEjected : announce::Idle::kOnStandby;
+      answer.reason_text = ReasonText(is_ejected ? announce::kEjectedReason : announce::kOnStandbyReason);
+    }
   } else {
     answer.pending = standing.reason == Reason::kNone;
     answer.reason = standing.reason;
-    answer.reason_text = standing.reason_text;
+    quote_reason(standing, answer);
   }
   return answer;
 }
@@ -107,7 +117,7 @@ announce::DepartAnswer answer_depart(const announce::Standing& standing, bool is
   if (standing.out) return answer;
   answer.pending = standing.reason == Reason::kNone;
   answer.reason = standing.reason;
-  answer.reason_text = standing.reason_text;
+  quote_reason(standing, answer);
   return answer;
 }
 

@@ -268,6 +268,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, c
     row.weight = record.announcement->weight;
     row.by_hand = of_fact[i].by_hand || is_task_out_by_hand(core, i);
     row.told_by = source_of(core, record);
+    if (is_warming_up(core, record)) row.is_warming_up = true;
     ReasonDetails details = reason_details(core, record, standing);
     OwnerFacts owner = owner_facts(record, standing, !details.role.empty());
     const bool is_missed = record.is_remembered() && of_fact[i].in_rotation == 0 && !standing.reason_text.empty();

@@ -23,4 +23,13 @@ std::string warm_up_text(const sidecar::Core& core, const sidecar::TaskRecord& r
   return {};
 }
 
+bool is_warming_up(const sidecar::Core& core, const sidecar::TaskRecord& record) {
+  if (record.announcement->role.warm_up.seconds == 0) return false;
+  for (std::size_t i = 0; i < core.proxies(); ++i) {
+    const sidecar::Server* const server = core.proxy_up(i) ? core.instance(i).find(record) : nullptr;
+    if (server != nullptr && server->gets_requests() && server->warm_up.is_warming()) return true;
+  }
+  return false;
+}
+
 }  // namespace shoal::status

@@ -12,4 +12,7 @@ namespace shoal::status {
 /// an empty string for any other task.
 [[nodiscard]] std::string warm_up_text(const sidecar::Core& core, const sidecar::TaskRecord& record);
 
+/// Returns true if some HAProxy gives the task less than its weight, because of task.warm_up.
+[[nodiscard]] bool is_warming_up(const sidecar::Core& core, const sidecar::TaskRecord& record);
+
 }  // namespace shoal::status

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "admin/absences.h"
 #include "status/servers/server_list.h"
 #include "status/sidecar/sidecar_log.h"
 
@@ -138,8 +137,7 @@ void find_unpublished(const sidecar::HaproxyInstance& proxy, const std::string& 
 /// Explains why HAProxy has no server: either no task has joined the cluster, or a task has joined but has no server
 /// yet.
 admin::Finding no_server_finding(const sidecar::Core& core) {
-  admin::Finding out{"tasks", std::string(admin::kNoTaskKnown), "HAProxy has no server to send requests to", "",
-                     admin::kError};
+  admin::Finding out{"tasks", "no task is known here", "HAProxy has no server to send requests to", "", admin::kError};
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];
     if (!record.used || !record.is_present() || !record.peer.is_task || record.departs()) continue;
@@ -147,14 +145,15 @@ admin::Finding no_server_finding(const sidecar::Core& core) {
     out.fix = "its worker is not ready, or its address was refused; the task's own findings and its log say why";
     return out;
   }
-  out.fix = "start `shoal task`" + std::string(admin::kIfOneRuns);
-  if (core.options().policy.requires_tokens && !core.options().has_keys) {
-    out.fix += "give it a token from `shoal token` in SHOAL_TOKEN";
-    return out;
+  const char* if_running =
+      "on one machine start both with --local; on several, give the task this sidecar's address in gossip.join, and "
+      "the same gossip.key";
+  if (core.options().has_keys) {
+    if_running = "give it this sidecar's etcd.endpoints and etcd.prefix";
+  } else if (core.options().policy.requires_tokens) {
+    if_running = "give it a token from `shoal token` in SHOAL_TOKEN";
   }
-  out.fix += core.options().has_keys ? "give it this sidecar's etcd.endpoints and etcd.prefix"
-                                     : "on one machine start both with --local; on several, give the task this "
-                                       "sidecar's address in gossip.join, and the same gossip.key";
+  admin::set_absence(out, "start `shoal task`", {.lacks_task = true, .fix_if_running = if_running});
   return out;
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/absences.h"
 #include "status/task/sidecar_answers.h"
 
 namespace shoal::status {
@@ -32,12 +31,13 @@ admin::Finding worker_finding(const TaskReport& report, const HostFacts& host, c
   return out;
 }
 
-std::string no_sidecar_fix(const JoinSetup& join) {
-  std::string out = join.is_local ? "start `shoal proxy --local`" : "start `shoal proxy`";
-  if (!join.has_routes) out += ", or `shoal sidecar` beside your own HAProxy";
-  out += admin::kIfOneRuns;
-  if (!join.has_seeds) return out + "name it in gossip.join, or on one machine start both with --local";
-  return out + "check that gossip.join names its gossip port, and that both have the same gossip.key";
+void advise_on_missing_sidecar(const JoinSetup& join, admin::Finding& out) {
+  std::string start = join.is_local ? "start `shoal proxy --local`" : "start `shoal proxy`";
+  if (!join.has_routes) start += ", or `shoal sidecar` beside your own HAProxy";
+  const char* const if_running =
+      join.has_seeds ? "check that gossip.join names its gossip port, and that both have the same gossip.key"
+                     : "name it in gossip.join, or on one machine start both with --local";
+  admin::set_absence(out, start, {.fix_if_running = if_running});
 }
 
 /// Explains why a task whose worker is ready is not in rotation in enough HAProxies.
@@ -62,11 +62,11 @@ admin::Finding rotation_finding(const TaskReport& report, const HostFacts& host,
   const bool was_served =
       std::any_of(backends.begin(), backends.end(),
                   [](const announce::AnnouncerSet::Backend& backend) { return backend.announcer->was_accepted(); });
-  out.seen = std::string(admin::kSeesNo) + "sidecar";
+  out.seen = "it sees no sidecar";
   out.matters = was_served ? "HAProxy keeps its current servers; none is added or removed until a sidecar joins"
                            : "HAProxy does not know this task, and sends it no requests";
   if (!was_served) out.severity = admin::kError;
-  out.fix = no_sidecar_fix(host.join);
+  advise_on_missing_sidecar(host.join, out);
   return out;
 }
 

@@ -19,19 +19,9 @@ TEST_CASE("a code outranks the words of the message") {
   CHECK(error_from_json(503, R"({"error":"too old","code":"of_a_later_release"})").kind == ErrorKind::kBusy);
 }
 
-TEST_CASE("the errors of releases without codes are classified") {
-  const auto kind_of = [](int status, const std::string& message) {
-    return error_from_json(status, R"({"error":")" + message + R"("})").kind;
-  };
-  CHECK(kind_of(409, "the task is stopping") == ErrorKind::kStopping);
-  CHECK(kind_of(409, "this task's shoal is too old to change its weight; restart it with --weight") ==
-        ErrorKind::kTooOld);
-  CHECK(kind_of(409,
-                "this command needs an operator's token; set SHOAL_TOKEN to the output of `shoal token --operator`, or "
-                "run the command on a proxy's host") == ErrorKind::kDenied);
-  CHECK(kind_of(409, "this member is not a task") == ErrorKind::kRefused);
-  CHECK(kind_of_released_text("gossip reports it as failed; if it is gone for good, run `shoal force-leave` for it") ==
-        ErrorKind::kMemberFailed);
+TEST_CASE("an error without a code has the kind of its status, whatever it says") {
+  CHECK(error_from_json(409, R"({"error":"the task is stopping"})").kind == ErrorKind::kRefused);
+  CHECK(error_from_json(404, R"({"error":"no"})").kind == ErrorKind::kTooOld);
 }
 
 TEST_CASE("a body that is not an error of shoal's has no message") {

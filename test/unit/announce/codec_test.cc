@@ -164,36 +164,31 @@ TEST_CASE("every message comes back as it was, also at its largest") {
   CHECK(solicitation->nonce == UINT64_MAX);
 }
 
-TEST_CASE("the decoder recognises the reasons that released sidecars send without a code") {
-  struct Row {
-    const char* text;
-    bool by_operator;
-  };
-  for (const Row& row : {Row{"an operator took it out of rotation (drain)", true},
-                         Row{"an operator has put the server into drain", true}, Row{"ask an operator first", false},
-                         Row{"", false}}) {
-    std::array<std::uint8_t, kPayloadBytesMax> memory{};
+TEST_CASE("an operator's removal and an idle server travel in fields, whatever the reason says") {
+  std::array<std::uint8_t, kPayloadBytesMax> memory{};
+  for (const bool by_operator : {false, true}) {
     AnnounceAnswer announced;
     DepartAnswer departed;
-    announced.reason_text = departed.reason_text = ReasonText(row.text);
-    const AnnounceAnswer decoded = decode_announce_answer(encode(announced, memory)).value();
-    CHECK(decoded.by_operator == row.by_operator);
-    CHECK(decode_depart_answer(encode(departed, memory)).value().by_operator == row.by_operator);
+    announced.reason_text = departed.reason_text = ReasonText(by_operator ? "no" : "an operator took it out");
+    announced.by_operator = departed.by_operator = by_operator;
+    CHECK(decode_announce_answer(encode(announced, memory)).value().by_operator == by_operator);
+    CHECK(decode_depart_answer(encode(departed, memory)).value().by_operator == by_operator);
   }
+  for (const Idle idle : {Idle::kNo, Idle::kOnStandby, Idle::kEjected}) {
+    AnnounceAnswer answer;
+    answer.reason_text = ReasonText("on standby");
+    answer.idle = idle;
+    CHECK(decode_announce_answer(encode(answer, memory)).value().idle == idle);
+  }
+  CHECK(decode_announce_answer(from_hex("a00109")).value().idle == Idle::kNo);
 }
 
-TEST_CASE("the decoder tells from the reason whether an accepted server is idle") {
-  const auto idle_of = [](const char* text) {
-    std::array<std::uint8_t, kPayloadBytesMax> memory{};
-    AnnounceAnswer answer;
-    answer.accepted = true;
-    answer.reason_text = ReasonText(text);
-    return decode_announce_answer(encode(answer, memory)).value().idle;
-  };
-  CHECK(idle_of("on standby") == Idle::kOnStandby);
-  CHECK(idle_of("ejected") == Idle::kEjected);
-  CHECK(idle_of("ejected twice") == Idle::kNo);
-  CHECK(idle_of("") == Idle::kNo);
+TEST_CASE("the kind of a task's refusal travels in a field") {
+  std::array<std::uint8_t, kPayloadBytesMax> memory{};
+  for (const ErrorKind kind : {ErrorKind::kOther, ErrorKind::kStopping, ErrorKind::kDenied}) {
+    const SteeringAnswer answer{false, ReasonText("the task is stopping"), kind};
+    CHECK(decode_steering_answer(encode(answer, memory)).value().refusal == kind);
+  }
 }
 
 TEST_CASE("an operator's wish and its answer come back as they were, and an unknown wish is refused") {

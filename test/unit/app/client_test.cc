@@ -29,14 +29,24 @@ ScriptedReply members_named(std::initializer_list<const char*> names) {
 
 }  // namespace
 
-TEST_CASE("each request keeps its released exit codes") {
-  CHECK(exit_codes_of({"/v1/keys"}) == std::vector{69, 75, 1, 1, 1, 1, 75, 75});
-  CHECK(exit_codes_of(request::kShare) == std::vector{69, 75, 1, 1, 1, 1, 75, 75});
-  CHECK(exit_codes_of(request::kSurvey) == std::vector{69, 75, 1, 75, 1, 75, 75, 75});
-  CHECK(exit_codes_of(request::kReports) == std::vector{69, 75, 75, 1, 75, 75, 75, 75});
-  CHECK(exit_codes_of(request::kMaintenance) == std::vector{69, 75, 75, 1, 1, 75, 75, 75});
-  CHECK(exit_codes_of(request::kRoutes) == std::vector{69, 75, 1, 1, 1, 1, 1, 1});
-  CHECK(exit_codes_of(request::kServers) == std::vector{69, 75, 69, 69, 69, 69, 69, 69});
+TEST_CASE("all requests have the exit codes that the help states") {
+  for (const Request& each : {Request{"/v1/keys"}, request::kShare, request::kSurvey, request::kReports,
+                              request::kMaintenance, request::kRoutes, request::kServers}) {
+    CHECK(exit_codes_of(each) == std::vector{69, 75, 1, 1, 1, 1, 75, 75});
+  }
+}
+
+TEST_CASE_FIXTURE(ScriptedHost,
+                  "a socket that this user may not open is a refusal, and no sign that shoal has exited") {
+  answer = [](const ScriptedRequest&) { return Error{EACCES, "permission denied"}; };
+  CHECK(client.at("/run/a").call(request::kStatus).error().code == 1);
+}
+
+TEST_CASE_FIXTURE(ScriptedHost, "every request gets the same message from a shoal that lacks its path") {
+  answer = [](const ScriptedRequest&) { return status_of(404, admin::kNoSuchPath, ErrorKind::kTooOld); };
+  for (const Request& each : {Request{"/v1/keys"}, request::kShare, request::kRoutes}) {
+    CHECK(client.at("/run/a").call(each).error().message.ends_with(admin::kMemberTooOld));
+  }
 }
 
 TEST_CASE_FIXTURE(ScriptedHost, "a busy member is asked again only where the request's row says so") {

@@ -122,6 +122,35 @@ TEST_CASE_FIXTURE(Cluster, "a drain succeeds for a task that is stopping, whatev
   CHECK(run_steer(options, client).exit_code == 1);
 }
 
+TEST_CASE_FIXTURE(Cluster, "a command for several tasks exits with 75 only if it has reached none of them") {
+  REQUIRE_FALSE(client.connect());
+  std::string silent = "name";
+  other = [&silent](const ScriptedRequest& request) {
+    if (has(request.body, silent)) return status_of(504);
+    return renewal(has(request.body, "check") ? admin::RenewState::kPossible : admin::RenewState::kRenewed);
+  };
+  const cli::SteerOptions options{
+      .wish = "drain", .names = {"old", "new"}, .tags = {}, .backend = {}, .message = {}, .says_yes = true};
+  CHECK(run_steer(options, client).exit_code == 75);
+  CHECK(run_renew(client, {1min}, {{"old", "/run/a"}, {"new", "/run/a"}}).exit_code == 75);
+  silent = R"("new")";
+  CHECK(run_steer(options, client).exit_code == 1);
+  silent = R"("new","action":"begin")";
+  CHECK(run_renew(client, {1min}, {{"old", "/run/a"}, {"new", "/run/a"}}).exit_code == 1);
+}
+
+TEST_CASE_FIXTURE(Cluster, "a renewal passes over a sidecar that is not shoal, even if the error has no code") {
+  REQUIRE_FALSE(client.connect());
+  other = [](const ScriptedRequest& request) {
+    return renewal(has(request.body, "check") ? admin::RenewState::kPossible : admin::RenewState::kRenewed);
+  };
+  shares.sidecars[0].error = "in any words";
+  members.back() = cli::living(shares.sidecars[0].name, {{"role", "sidecar"}});
+  CHECK(run_renew(client, {1min}, {{"old", "/run/a"}}).exit_code == 0);
+  members.back().tags.emplace_back("shoal", "3");
+  CHECK(has(cli::error_of(run_renew(client, {1min}, {{"old", "/run/a"}})).message, "needs all sidecars"));
+}
+
 TEST_CASE_FIXTURE(Cluster, "a renewal is followed through another member") {
   REQUIRE_FALSE(client.connect());
   lose_member_at(1s);

@@ -52,7 +52,7 @@ TEST_CASE("health is 0 or 1, says why on stderr, and believes no answer that con
   CHECK(told(200, ill).exit_code == 1);
   CHECK(told(200, ill).errors[0].find("not shoal") != std::string::npos);
   CHECK(told(503, well).exit_code != 0);
-  CHECK(told(404, R"({"error":"there is no such path"})").errors[0] == "there is no such path");
+  CHECK(told(404, R"({"error":"no such member","code":"not_found"})").errors[0] == "no such member");
   CHECK(told(200, "{}").exit_code == 1);
 }
 

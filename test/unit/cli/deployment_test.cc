@@ -66,7 +66,7 @@ struct Site {
     for (const Task& task : tasks) show(task, out.cluster);
     out.shares.rule = to_text(rule);
     out.shares.memory = to_text(memory);
-    out.shares.sidecars.emplace_back().remembers_deployments = true;
+    out.shares.sidecars.emplace_back();
     admin::BackendShares& shares = out.shares.sidecars[0].backends.emplace_back();
     shares.is_counted = true;
     if (is_in_maintenance) shares.is_in_maintenance = true;

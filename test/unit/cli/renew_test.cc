@@ -140,6 +140,7 @@ TEST_CASE("renew: the advice about a lock stays only if the worker's output allo
   const auto fix_for = [&guess](const Lines& lines) {
     admin::RenewReport report;
     report.fix = guess;
+    report.fix_without_lock = "";
     report.output.lines = lines;
     REQUIRE(from_json(to_json(report), report));
     fit_fix_to_output(report);

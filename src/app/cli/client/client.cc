@@ -1,6 +1,7 @@
 #include "app/cli/client/client.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "admin/http_client.h"
@@ -14,8 +15,7 @@ namespace {
 /// A request for the member list gets this timeout. It is short because a command may ask each local shoal in turn,
 /// and one of them may hang.
 constexpr Duration kProbeTimeout = 1s;
-/// fresh_cluster() waits at this pace. An older sidecar does not report the age of its server list, and that list then
-/// counts as 1.5 s old. The wait must last longer than that, or such a list would never count as fresh.
+/// fresh_cluster() waits at this pace. A sidecar renews its server list well within this time.
 constexpr Pace kFreshListPace{2s, 50ms, 50ms};
 constexpr int kExitSignalled = 128;
 
@@ -27,6 +27,12 @@ std::set<std::string> identities_of(const std::vector<admin::Member>& members, b
     if (counts(member)) identities.insert(member.name + " " + member.addr + " " + std::to_string(member.port));
   }
   return identities;
+}
+
+/// Returns the exit code for a request that has got no response. `error.code` is an errno.
+int exit_code_without_response(const Error& error) {
+  if (error.kind == ErrorKind::kSilent) return cli::kExitTemporary;
+  return error.kind == ErrorKind::kGarbled || error.code == EACCES ? cli::kExitFailed : kExitUnavailable;
 }
 
 }  // namespace
@@ -62,8 +68,8 @@ void Client::return_to_first_member() {
   next_return_at_ = host.now() + kProbeTimeout;
 }
 
-Error Client::denial(std::string message, int exit_code) const {
-  if (!has_stand_in()) return {exit_code, std::move(message), ErrorKind::kDenied};
+Error Client::denial(std::string message) const {
+  if (!has_stand_in()) return {cli::kExitFailed, std::move(message), ErrorKind::kDenied};
   return useless_stand_in("may not change anything");
 }
 
@@ -85,7 +91,7 @@ std::vector<Result<cli::ControlReply>> Client::send_to_each(const std::vector<st
   for (Result<cli::ControlReply>& reply : replies) {
     if (reply.ok()) continue;
     Error error = reply.error();
-    error.code = error.kind == ErrorKind::kSilent ? cli::kExitTemporary : kExitUnavailable;
+    error.code = exit_code_without_response(error);
     if (sockets.size() == 1 && sockets[0] == first_socket_) outage_exit_code_ = error.code;
     reply = std::move(error);
   }
@@ -98,24 +104,21 @@ cli::Outcome Client::tell(const Request& request, const TellReply& tell_reply, s
   return reply.ok() ? tell_reply(reply.value(), format) : cli::failed(reply.error());
 }
 
-Result<std::string> Client::body_of(const Request& request, const Result<cli::ControlReply>& reply) {
+Result<std::string> Client::body_of(const Result<cli::ControlReply>& reply) {
   if (!reply.ok()) return reply.error();
   if (reply.value().status == 200) return reply.value().body;
-  if (reply.value().status == 404 && !request.too_old.empty()) {
-    return Error{cli::kExitFailed, std::string(request.too_old), ErrorKind::kTooOld};
-  }
-  return cli::error_in(reply.value(), request.exit_codes);
+  return cli::error_in(reply.value());
 }
 
 Result<std::string> Client::call(const Request& request, std::string_view body, std::uint64_t from) {
   Result<std::string> answer = Error();
   static_cast<void>(poll({request.timeout, 10ms, 200ms}, [&] {
     return_to_first_member();
-    answer = body_of(request, send_to_each({socket_}, request, body, from).front());
+    answer = body_of(send_to_each({socket_}, request, body, from).front());
     return !request.retries_busy || answer.ok() || answer.error().kind != ErrorKind::kBusy;
   }));
   if (answer.ok() || answer.error().kind != ErrorKind::kDenied) return answer;
-  return denial(answer.error().message, answer.error().code);
+  return denial(answer.error().message);
 }
 
 std::vector<admin::Member> Client::members() {
@@ -126,7 +129,7 @@ std::vector<admin::Member> Client::members() {
 Result<cli::ClusterSnapshot> Client::cluster(Duration timeout) {
   auto sidecars = ask<std::vector<admin::SidecarServers>>(request::kSurvey.within(timeout));
   if (!sidecars.ok()) return sidecars.error();
-  auto members = ask<std::vector<admin::Member>>(request::kSurveyMembers.within(timeout));
+  auto members = ask<std::vector<admin::Member>>(request::kMembers.within(timeout));
   if (!members.ok()) return members.error();
   known_sidecars_.merge(identities_of(members.value(), [](const admin::Member& member) {
     return member.role() == MemberRole::kSidecar && member.port != 0;

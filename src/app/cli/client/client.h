@@ -69,7 +69,7 @@ class Client {
   [[nodiscard]] Error useless_stand_in(std::string_view why) const;
   /// Returns the error for a request that was denied. If a stand-in was denied, the first member may still have the
   /// right, so the error is that of useless_stand_in(), which poll() retries.
-  [[nodiscard]] Error denial(std::string message, int exit_code = cli::kExitFailed) const;
+  [[nodiscard]] Error denial(std::string message) const;
   /// Returns a client that asks only the shoal at `socket`.
   [[nodiscard]] Client at(std::string socket) const;
   [[nodiscard]] const std::string& socket() const { return socket_; }
@@ -82,14 +82,13 @@ class Client {
   [[nodiscard]] Result<std::string> call(const Request& request, std::string_view body = {}, std::uint64_t from = 0);
   template <typename Answer>
   [[nodiscard]] Result<Answer> ask(const Request& request, std::string_view body = {}, std::uint64_t from = 0) {
-    return parsed<Answer>(request, call(request, body, from));
+    return parsed<Answer>(call(request, body, from));
   }
   /// Asks all `sockets` concurrently, and returns the results in the same order. The client needs no socket of its own.
   template <typename Answer>
   [[nodiscard]] std::vector<Result<Answer>> ask_each(const std::vector<std::string>& sockets, const Request& request) {
     std::vector<Result<Answer>> answers;
-    for (const auto& reply : send_to_each(sockets, request))
-      answers.push_back(parsed<Answer>(request, body_of(request, reply)));
+    for (const auto& reply : send_to_each(sockets, request)) answers.push_back(parsed<Answer>(body_of(reply)));
     return answers;
   }
   [[nodiscard]] std::vector<Result<cli::ControlReply>> send_to_each(const std::vector<std::string>& sockets,
@@ -115,13 +114,13 @@ class Client {
 
  private:
   void return_to_first_member();
-  [[nodiscard]] static Result<std::string> body_of(const Request& request, const Result<cli::ControlReply>& reply);
+  [[nodiscard]] static Result<std::string> body_of(const Result<cli::ControlReply>& reply);
   template <typename Answer>
-  [[nodiscard]] static Result<Answer> parsed(const Request& request, const Result<std::string>& body) {
+  [[nodiscard]] static Result<Answer> parsed(const Result<std::string>& body) {
     if (!body.ok()) return body.error();
     Answer answer{};
     if (from_json(body.value(), answer)) return answer;
-    return cli::error_in({200, {}}, request.exit_codes);
+    return cli::error_in({200, {}});
   }
 
   std::string socket_;

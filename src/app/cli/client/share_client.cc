@@ -1,9 +1,11 @@
 #include "app/cli/client/share_client.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "admin/tokens.h"
 #include "base/safe_text.h"
+#include "cli/control_text.h"
 #include "cli/share/absent_sidecars.h"
 #include "cli/tasks/task_choice.h"
 #include "cli/tasks/task_names.h"
@@ -14,14 +16,22 @@ namespace {
 // If no sidecar responds, we try this many times. Each attempt can take 3 s, so the command fails within about 9 s.
 constexpr int kFetchAttemptsMax = 3;
 
+/// Removes the sidecars that are not shoal, since they never answer. Their tags are asked for, because a member
+/// of 1.0.0 gives no SidecarShares::error_kind, and its reload would otherwise be refused.
+void omit_foreign_sidecars(Client& client, std::vector<admin::SidecarShares>& sidecars) {
+  if (std::all_of(sidecars.begin(), sidecars.end(), [](const auto& each) { return each.error.empty(); })) return;
+  for (const admin::Member& member : client.members()) {
+    if (member.role() != MemberRole::kSidecar || !cli::tag_of(member, "shoal").empty()) continue;
+    std::erase_if(sidecars, [&member](const auto& each) { return each.name == member.name; });
+  }
+}
+
 }  // namespace
 
 Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& wanted) const {
   Result<admin::ShareAnswer> answer = client_.ask<admin::ShareAnswer>(request::kShare, to_json(wanted));
   if (answer.ok()) return answer;
   Error error = answer.error();
-  // An older member rejects the unknown field `rollout`, so retry without it.
-  if (error.kind == ErrorKind::kInvalid && wanted.rollout) return ask({wanted.backend, wanted.rule, wanted.after});
   if (error.kind == ErrorKind::kSilent && wanted.rule) error.message += "; the rule may have been set anyway";
   return error;
 }
@@ -49,7 +59,7 @@ Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64
 
 Result<void> ShareClient::remember(const std::string& memory, std::uint64_t version) const {
   const Result<admin::ShareAnswer> answer = ask({backend_, {}, version, {}, memory});
-  if (!answer.ok() && answer.error().kind != ErrorKind::kInvalid) return answer.error();
+  if (!answer.ok()) return answer.error();
   return {};
 }
 
@@ -57,8 +67,9 @@ std::string ShareClient::await_all_sidecars() const {
   cli::SidecarWait wait;
   std::string unreached;
   static_cast<void>(client_.poll({kForever, 50ms, 500ms}, [&] {
-    const Result<admin::ShareAnswer> answer = fetch();
+    Result<admin::ShareAnswer> answer = fetch();
     if (!answer.ok()) return true;
+    omit_foreign_sidecars(client_, answer->sidecars);
     unreached = cli::unreached_text(answer.value());
     return wait.judge(client_.host.now(), answer.value()) != cli::SidecarWait::Verdict::kWait;
   }));

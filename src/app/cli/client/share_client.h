@@ -30,7 +30,7 @@ class ShareClient {
   [[nodiscard]] Result<admin::ShareAnswer> set(const std::string& rule, std::uint64_t after,
                                                Progress rollout = {}) const;
 
-  /// Adds to the memory of the rule with revision `version`. An older shoal keeps no such additions, which is no error.
+  /// Adds to the memory of the rule with revision `version`.
   [[nodiscard]] Result<void> remember(const std::string& memory, std::uint64_t version) const;
 
   /// Returns a suffix for the error that the backend is unknown. If a task is trying to join this backend, the suffix

@@ -88,6 +88,7 @@ ControlChoice choose_control_socket(Client& client, bool any_member_will_do, std
                     "no shoal runs here (looked in /run/shoal and for @shoal/...); name its socket with "
                     "--control-socket, or its settings with -c");
     if (!found.denied.empty()) {
+      none.exit_code = cli::kExitFailed;
       none.errors = {
           "the shoal on this host belongs to another user; run this command as that user, with sudo or `sudo -u USER`"};
     }

@@ -47,8 +47,9 @@ class Exchange final : private reactor::ClientStreamHandler {
 
   /// Returns the response, or an error if no complete response arrived. REQUIRES: `done` has been called.
   [[nodiscard]] Result<cli::ControlReply> reply() const {
-    if (response_.state() != admin::HttpResponseParser::State::kComplete)
-      return Error{ETIME, socket_ + ": " + error_, ErrorKind::kSilent};
+    using State = admin::HttpResponseParser::State;
+    if (response_.state() == State::kFailed) return Error{EPROTO, socket_ + ": " + error_, ErrorKind::kGarbled};
+    if (response_.state() != State::kComplete) return Error{ETIME, socket_ + ": " + error_, ErrorKind::kSilent};
     return cli::ControlReply{response_.status(), response_.body()};
   }
 

@@ -162,8 +162,8 @@ def test_commands_say_that_a_shoal_belongs_to_another_user(scene):
     root, other = new_machine(scene), User(scene, is_root=False)
     for name, owner, guest in (("root", root, other), ("other", other, root)):
         proxy = owner.start(f"proxy-{name}", *PROXY, "--local")
-        for command, code in (("doctor", 1), ("health", 1), ("status", 69), ("routes", 69)):
-            guest.is_told([command], "belongs to another user", "sudo", code=code, never="not running|no shoal runs")
+        for command in "doctor", "health", "status", "routes":
+            guest.is_told([command], "belongs to another user", "sudo", code=1, never="not running|no shoal runs")
         task = guest.start(f"task-{name}", *TASK, "--local", *PUBLIC_SERVER)
         for user in (guest, owner):
             user.is_told(["doctor"], "belongs to another user", "were skipped", "see the notes above", code=0)

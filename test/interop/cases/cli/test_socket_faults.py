@@ -26,6 +26,9 @@ ANSWERS = "closes garbage 403 404 409 503 504"
 QUICK = "missing refused closes cut garbage 403 404 409 503 504"
 ALL = f"silent {QUICK}"
 FEW = "closes garbage 404 503"
+# The help of the commands states these exit codes. `health` and `doctor` count every fault as a failed check.
+EXIT_CODES = {"garbage": 1, "not-http": 1, "403": 1, "404": 1, "409": 1, "missing": 69, "refused": 69, "silent": 75,
+              "closes": 75, "cut": 75, "503": 75, "504": 75}
 HEALTHY = [Case("healthy")]
 
 
@@ -74,7 +77,7 @@ SIMPLE_CHANGES = [
     *command(f"keys remove {KEY_TEXT}", HEALTHY, faults(FEW)),
     *command("event deployed v2", HEALTHY, faults(QUICK)),
     *command("force-leave web-1", HEALTHY, faults(QUICK)),
-    *command("weight web-1 50", HEALTHY, faults(f"{QUICK} 400")),
+    *command("weight web-1 50", HEALTHY, faults(QUICK)),
     *command("token --route app.localhost", HEALTHY, faults("silent missing closes garbage 403 404 409 503"),
              recovers("any"), signals("any")),
     *command("token list", HEALTHY, faults(QUICK)),
@@ -117,7 +120,7 @@ WAITING = [
 ]
 RENEWING = [
     *command("renew", HEALTHY, faults(QUICK), faults(FEW, "status"), is_task=True),
-    *command("renew web-1", HEALTHY, faults(ALL), faults(FEW, "renew/probe"), faults(ANSWERS, "renew/check"),
+    *command("renew web-1", HEALTHY, faults(ALL), faults(ANSWERS, "renew/check"),
              faults("garbage 403 404 409", "renew/begin", "renew/poll"), faults("closes", "renew/poll"),
              recovers("renew/begin"), recovers("renew/poll"), recovers("survey after renew/poll"),
              signals("renew/poll", "survey after renew/poll")),
@@ -126,8 +129,8 @@ RENEWING = [
     *command("renew --backend web", HEALTHY, faults(FEW, "share"),
              faults("403", "renew/check web-2", "renew/begin web-1", "renew/begin web-2")),
     *command("renew --tag version=v2 -o json", HEALTHY, faults("403", "renew/poll")),
-    *command("renew --reload PID", HEALTHY, faults(ANSWERS), faults(FEW, "renew/probe"),
-             faults("garbage 403 404", "renew/reload"), signals("renew/poll"), is_task=True),
+    *command("renew --reload PID", HEALTHY, faults(ANSWERS), faults("garbage 403 404", "renew/reload"),
+             signals("renew/poll"), is_task=True),
 ]
 SHARING = [
     *command("share", HEALTHY, faults(ALL)),
@@ -228,6 +231,17 @@ def test_commands_meet_socket_faults_and_signals_as_recorded(scene):
             differences += [f"shoal {line}: {case}", *list(difflib.unified_diff(expected, result, lineterm=""))[3:]]
     check(not differences, "\n".join([f"the results (+) differ from {RECORDING.name} (-)", *differences,
                                       "if that is intended, run this test with SHOAL_TEST_RECORD=1"]))
+
+
+@test()
+def test_the_recorded_exit_code_of_a_shoal_that_fails_every_request_is_that_of_the_help(scene):
+    recorded = parse(RECORDING.read_text(encoding="utf-8"))
+    wrong = []
+    for (line, name), result in recorded.items():
+        is_check = line.startswith(("health", "doctor")) and "--diff" not in line
+        if name in EXIT_CODES and result[-1] != f"= exit {1 if is_check else EXIT_CODES[name]}":
+            wrong.append(f"shoal {line}: {name}: {result[-1]}")
+    check(recorded and not wrong, "\n".join(wrong))
 
 
 @test(home="extra")

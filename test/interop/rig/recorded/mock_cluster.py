@@ -23,7 +23,7 @@ def described(path, body):
     if name == "maintenance" and body.get("wish"):
         return f"maintenance/set {body['wish']}"
     if name == "renew":
-        return f"renew/{body['action']} {body['name']}" if body.get("name") else "renew/probe"
+        return f"renew/{body['action']} {body['name']}"
     if name == "steer":
         return f"steer {body['name']} {'stop' if body.get('stop') else body.get('wish') or body['weight']}"
     return name
@@ -42,14 +42,12 @@ class MockCluster:
     def answer(self, request, body):
         """Returns the status and the JSON value of the answer to the request that described() calls `request`."""
         name = request.split()[0]
-        if name == "renew/probe" and not self._is_task:
-            return 409, {"error": "this member is not a task"}
         real = json.loads(REAL_ANSWERS)
         key = "status of a task" if name == "status" and self._is_task else re.sub(r"/set$|(?<=^renew)/.*", "", name)
         if key == "servers":
             return 200, {"servers": self._survey(real["survey"], request, body)["sidecars"][0]["servers"]}
         if key not in real:
-            return 404, {"error": "there is no such path"}
+            return 404, {"error": "there is no such path", "code": "unsupported"}
         edit = {"certificates": self._certificates, "events": self._events, "maintenance": self._maintain,
                 "members": self._members, "renew": self._renew, "routes": self._routes, "share": self._share,
                 "steer": self._steer, "survey": self._survey}.get(key)

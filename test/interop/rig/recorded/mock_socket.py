@@ -57,8 +57,8 @@ def response(status, body):
 
 
 def faulty_response(fault):
-    if fault == "404":  # Every release without the field `code` gives this answer for a path that it lacks.
-        return response(404, '{"error":"there is no such path"}')
+    if fault == "404":  # A shoal gives this answer for a path that it lacks.
+        return response(404, '{"error":"there is no such path","code":"unsupported"}')
     if fault.isdigit():
         return response(int(fault), '{"error":"the reason that the mock gives"}')
     return {"closes": b"", "cut": response(200, '{"name":"proxy"}')[:-8], "garbage": response(200, "<html>"),
