@@ -53,6 +53,13 @@ def test_the_documents_name_no_command_setting_variable_or_place_that_is_not_the
 
 
 @test(seconds=20)
+def test_every_example_of_a_grpc_service_speaks_http2(scene):
+    texts = map(documents.text_of, (*documents.documents(), "shoal.toml.example"))
+    services = [found for text in texts for found in re.findall(r'(?s)name = "grpc".*?(?:\}|\n\n)', text)]
+    check(len(services) >= 2 and all('protocol = "h2"' in service for service in services), f"{services}")
+
+
+@test(seconds=20)
 def test_the_readme_installs_the_packages_that_ci_builds_with(scene):
     needed = re.search(r'(?m)^BUILD_PACKAGES="([^"]+)"', documents.text_of("test/packages.sh"))[1].split()
     named = re.search(r"apt-get install (.+)", documents.text_of("README.md").replace("\\\n", ""))[1].split()
