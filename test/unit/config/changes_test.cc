@@ -99,7 +99,7 @@ TEST_CASE("every setting of the list reaches its field") {
            "gossip.join = \"10.0.0.1\"\ngossip.allow = \"10.0.0.0/8\"\nsidecar.solicit_interval = \"7s\"\n"
            "trust.seeds = 'p.internal'\ntrust.revoked = '3f9a1c07b2e4'\ntrust.require_token = true\n"
            "log.level = \"error\"\n[haproxy]\nbackends = \"web\"\nadopt = \"c*\"\nserver_options = \"check\"\n"
-           "reconcile_interval = \"9s\"\ngrace = \"11s\"\nremoval_floor = \"1%\"\neject = true\n"
+           "reconcile_interval = \"9s\"\ngrace = \"11s\"\nremoval_floor = \"1%\"\neject = false\n"
            "shares = 'api v=2 1%'\naccept_shares = false\nprefer = 'zone'\neject_slow = '1s'\n"
            "[haproxy.backend.web]\nshare = 'v=3 5%'\n"
            "eject = false\nmembers = \"10.0.0.0/8\"\nserver_options = \"check\"\nlines = 'f'\n"
@@ -132,7 +132,7 @@ TEST_CASE("every setting of the list reaches its field") {
   CHECK(now.haproxy.removal_floor == 1);
   CHECK(now.haproxy.by_backend.at("web").members.value().text == "10.0.0.0/8");
   CHECK(now.haproxy.by_backend.at("web").server_options == "check");
-  CHECK(now.haproxy.eject);
+  CHECK_FALSE(now.haproxy.eject);
   CHECK(now.haproxy.by_backend.at("web").eject == false);
   CHECK(now.haproxy.backend_shares.size() == 2);
   CHECK(!now.haproxy.accept_shares);
