@@ -9,6 +9,8 @@
 //   serving            green                                           green while that many have it in rotation, one
 //                                                                      at the least
 //   worker starts      green once it has been in rotation: a restart   red
+//   ejected before it  red                                             red
+//   has served well
 //   unhealthy          red                                             red
 //   worker ended       red, also while a new one waits to be started   red
 //   stopping           green: the platform has asked for it, or its    red
@@ -87,6 +89,7 @@ struct TaskFacts {
   std::string_view worker_fault{};  // Why it is unhealthy or not ready. May be empty.
   bool by_hand = false;             // An operator has taken it out of rotation.
   std::string_view idle_reason{};   // This is "on standby" or "ejected" if none of `proxies` sends it requests.
+  bool is_ejected_untried = false;  // A sidecar has ejected the task, which has never served well.
 };
 
 class TaskHealth {

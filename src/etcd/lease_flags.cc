@@ -40,7 +40,7 @@ void LeaseFlags::add(Instant now, Id id, Want want) {
 void LeaseFlags::drop(Instant now, Id id) {
   const auto known = flags_.find(id);
   if (known == flags_.end()) return;
-  if (known->second.want != Want::kWatch) return add(now, id, Want::kLower);
+  if (known->second.want != Want::kWatch && known->second.want != Want::kLook) return add(now, id, Want::kLower);
   schedule(id, known->second, kNever);
   flags_.erase(known);
   std::erase_if(open_, [&](const auto& call) {
@@ -75,7 +75,7 @@ void LeaseFlags::on_deadline(Instant now) {
     if (entry.want == Want::kLower) {
       method = Method::kLeaseRevoke;
       request = encode(LeaseRevokeRequest{.id = lease});
-    } else if (entry.want == Want::kRaise && !entry.is_raised) {
+    } else if ((entry.want == Want::kRaise || entry.want == Want::kPulse) && !entry.is_raised) {
       method = Method::kLeaseGrant;
       request = encode(LeaseGrantRequest{.ttl = kTtl / 1s, .id = lease});
     }
@@ -106,7 +106,8 @@ void LeaseFlags::on_end(Instant now, CallId call, const CallEnd& end) {
   // A grant fails with kFailedPrecondition if the lease already exists, which means that the flag is raised.
   const bool has_worked = end.code == Code::kOk || (is_grant && end.code == Code::kFailedPrecondition);
   entry.is_raised = has_worked && (is_grant || has_lease);
-  results_.push_back({id, entry.is_raised, has_worked});
+  if (entry.want != Want::kPulse) results_.push_back({id, entry.is_raised, has_worked});
+  if (entry.want == Want::kLook || entry.want == Want::kPulse) return void(flags_.erase(id));
   const Duration old_gap = entry.want == Want::kWatch ? kOldWatchGap : kOldRaiseGap;
   Duration gap =
       std::max(now - entry.since < kFlagIsNewFor ? kPollGap : old_gap, kGapPerFlag * static_cast<int>(flags_.size()));

@@ -44,6 +44,8 @@ enum class Flag : std::int64_t {
   kOldPortOpen = 0x5348'0000'000a'0000,
   kOldPortBusy = 0x5348'0000'000b'0000,
   kPortMoved = 0x5348'0000'000c'0000,
+  kServedWell = 0x5348'0000'000d'0000,
+  kEjected = 0x5348'0000'000e'0000,
 };
 
 class LeaseFlags final : private CallHandler {
@@ -77,6 +79,10 @@ class LeaseFlags final : private CallHandler {
   /// Raises the flag and polls it until `drop` is called. The flag is raised again if it expires or another process
   /// lowers it.
   void raise(Instant now, Id id) { add(now, id, Want::kRaise); }
+  /// Polls the flag a single time.
+  void look(Instant now, Id id) { add(now, id, Want::kLook); }
+  /// Raises the flag, and leaves it to expire. This yields no result.
+  void pulse(Instant now, Id id) { add(now, id, Want::kPulse); }
   /// Stops polling the flag, and lowers it if this object raised it.
   void drop(Instant now, Id id);
   /// Pops the next result, or returns false if there is none. Until a flag is dropped, each etcd call that polls or
@@ -89,7 +95,7 @@ class LeaseFlags final : private CallHandler {
   [[nodiscard]] Instant next_deadline() const;
 
  private:
-  enum class Want : std::uint8_t { kWatch, kRaise, kLower };
+  enum class Want : std::uint8_t { kWatch, kLook, kRaise, kPulse, kLower };
   struct Entry {
     Want want = Want::kWatch;
     Instant since{};

@@ -12,14 +12,23 @@ constexpr Duration kReadmitRaisedFor = 2s;
 // A sidecar stops tracking a flag this long after the caller last asked for the flag or, for kFailing, after the flag
 // was last seen raised. This must exceed the 3.75 s that a task may take to raise an expired flag again.
 constexpr Duration kInterestLasts = 5s;
-constexpr std::size_t kInterestsPerNode = 3;
+constexpr std::size_t kInterestsPerNode = 4;
+// A task that has not served well polls its track record every second at first, because a deployment depends on it. A
+// task without requests would do so forever, so the gap grows to this fraction of the time without news. The longest
+// gap still catches a flag that is raised only once.
+constexpr Duration kLookGapMin = 1s;
+constexpr Duration kLookGapMax = LeaseFlags::kTtl - 2s;
+constexpr int kQuietTimePerLookGap = 30;
 
 }  // namespace
 
 void KeyNotices::follow(Instant now, std::int64_t lease, bool is_failing) {
   if (lease == lease_ && is_failing == is_failing_) return;
   for (const Flag flag : {Flag::kFailing, Flag::kSharedFailure, Flag::kReadmit}) flags_.drop(now, {lease_, flag});
-  lease_ = lease;
+  if (std::exchange(lease_, lease) != lease) {
+    news_at_ = now;
+    look_at_ = lease == 0 || has_served_well_ ? kNever : now + kLookGapMin;
+  }
   is_failing_ = is_failing;
   if (!is_failing || lease == 0) return;
   flags_.raise(now, {lease, Flag::kFailing});
@@ -32,15 +41,28 @@ void KeyNotices::readmit(Instant now) {
   readmit_until_ = earlier(readmit_until_, now + kReadmitRaisedFor);
 }
 
-bool KeyNotices::take_shared_failure() {
-  bool is_shared = false;
+KeyNotices::News KeyNotices::take_news(Instant now) {
+  News news;
   for (LeaseFlags::Result result; flags_.take_result(result);) {
-    is_shared = is_shared || (result.is_raised && result.id == LeaseFlags::Id{lease_, Flag::kSharedFailure});
+    if (!result.is_raised || result.id.lease != lease_) continue;
+    news.is_failure_shared = news.is_failure_shared || result.id.flag == Flag::kSharedFailure;
+    news.has_served_well = news.has_served_well || result.id.flag == Flag::kServedWell;
+    news.is_ejected = news.is_ejected || result.id.flag == Flag::kEjected;
   }
-  return is_shared;
+  if (news.is_ejected) {
+    news_at_ = now;
+    look_at_ = earlier(look_at_, now + kLookGapMin);
+  }
+  has_served_well_ = has_served_well_ || news.has_served_well;
+  if (has_served_well_) look_at_ = kNever;
+  return news;
 }
 
 void KeyNotices::on_deadline(Instant now) {
+  if (now >= look_at_) {
+    look_at_ = now + std::clamp<Duration>((now - news_at_) / kQuietTimePerLookGap, kLookGapMin, kLookGapMax);
+    for (const Flag flag : {Flag::kServedWell, Flag::kEjected}) flags_.look(now, {lease_, flag});
+  }
   if (now >= readmit_until_) {
     readmit_until_ = kNever;
     flags_.drop(now, {lease_, Flag::kReadmit});
@@ -53,7 +75,7 @@ void SidecarNotices::add(Instant now, std::string_view node, LeaseFlags::Id id) 
   Interest& interest = interests_[id];
   if (interest.node.empty()) interest.node = node;
   interest.until = now + kInterestLasts;
-  id.flag == Flag::kSharedFailure ? flags_.raise(now, id) : flags_.watch(now, id);
+  id.flag == Flag::kSharedFailure || id.flag == Flag::kEjected ? flags_.raise(now, id) : flags_.watch(now, id);
 }
 
 void SidecarNotices::on_withdrawn(Instant now, std::string_view node, std::int64_t lease) {
@@ -76,6 +98,11 @@ void SidecarNotices::on_ejected(Instant now, std::string_view node, std::int64_t
 void SidecarNotices::tell_shared_failure(Instant now, std::string_view node) {
   const auto found = failing_.find(node);
   if (found != failing_.end()) add(now, node, {found->second, Flag::kSharedFailure});
+}
+
+void SidecarNotices::tell_track_record(Instant now, std::string_view node, std::int64_t lease, bool has_served_well) {
+  if (!has_served_well) return add(now, node, {lease, Flag::kEjected});
+  if (lease != 0) flags_.pulse(now, {lease, Flag::kServedWell});
 }
 
 void SidecarNotices::on_answers(Instant now, const OnNews& on_news) {

@@ -6,11 +6,14 @@
 //   kFailing         a task        The task's key is deleted or draining because the worker is unhealthy or restarting.
 //   kSharedFailure   any sidecar   Most tasks in the failing task's backend are failing.
 //   kReadmit         a task        An operator has just run `shoal ready`, which ends an ejection.
+//   kServedWell      any sidecar   The key's server has served well. The flag is raised once, and expires.
+//   kEjected         any sidecar   The key's server has been ejected, and that sidecar has not seen it serve well.
 //
-// A sidecar "ejects" a server, that is, takes it out of rotation, if its requests fail. Polling starts only when a key
-// is deleted or draining, or its server is ejected.
+// A sidecar "ejects" a server, that is, takes it out of rotation, if its requests fail. A sidecar polls only when a
+// key is deleted or draining, or its server is ejected. A task polls the last two flags until it has served well.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -37,17 +40,25 @@ class KeyNotices {
   void follow(Instant now, std::int64_t lease, bool is_failing);
   /// Asks the sidecars to end an ejection of the key's server.
   void readmit(Instant now);
-  /// Returns true if kSharedFailure has been seen raised since the last call.
-  [[nodiscard]] bool take_shared_failure();
+  /// News says which flags have been seen raised.
+  struct News {
+    bool is_failure_shared = false;
+    bool has_served_well = false;
+    bool is_ejected = false;
+  };
+  [[nodiscard]] News take_news(Instant now);
 
   void on_deadline(Instant now);
-  [[nodiscard]] Instant next_deadline() const { return earlier(flags_.next_deadline(), readmit_until_); }
+  [[nodiscard]] Instant next_deadline() const { return std::min({flags_.next_deadline(), readmit_until_, look_at_}); }
 
  private:
   LeaseFlags flags_;
   std::int64_t lease_ = 0;
   bool is_failing_ = false;
   Instant readmit_until_ = kNever;
+  bool has_served_well_ = false;
+  Instant look_at_ = kNever;  // kServedWell and kEjected are polled next at this time.
+  Instant news_at_{};         // The key last got a lease, or was seen ejected, at this time.
 };
 
 /// SidecarNotices implements the sidecar's side of the protocol for all keys.
@@ -58,7 +69,7 @@ class SidecarNotices {
   enum class News : std::uint8_t { kFailing, kNotFailing, kReadmit };
   using OnNews = std::function<void(std::string_view node, News)>;
 
-  /// `calls` must outlive this object. The object tracks at most three times `nodes_max` flags.
+  /// `calls` must outlive this object. The object tracks at most four times `nodes_max` flags.
   SidecarNotices(Calls& calls, std::size_t nodes_max, Rng rng) : flags_(calls, kCallsMax, rng), nodes_max_(nodes_max) {}
 
   /// Starts to poll kFailing for a deleted or draining key. `node` names the key's task, and `lease` is its last lease.
@@ -69,6 +80,8 @@ class SidecarNotices {
   // a few seconds, so repeat the call while the ejection or the failure persists.
   void on_ejected(Instant now, std::string_view node, std::int64_t lease);
   void tell_shared_failure(Instant now, std::string_view node);
+  /// Raises kServedWell, or else kEjected. Repeat the call while the second holds.
+  void tell_track_record(Instant now, std::string_view node, std::int64_t lease, bool has_served_well);
 
   /// Reports changes of the polled flags to `on_news`. Call this at the end of each event loop iteration.
   void on_answers(Instant now, const OnNews& on_news);

@@ -23,19 +23,19 @@ bool is_notice_from(MemberRole role, const GossipDriver& gossip, const serf::Que
   return member != nullptr && member->role() == role && same_host(member->endpoint().addr, query.ref.reply_to.addr);
 }
 
-void NoticeSender::send(std::string_view node, std::string payload) {
+void NoticeSender::send(std::string_view name, std::string_view node, std::string payload) {
   if (queries_ == nullptr) queries_ = std::make_unique<QueryClient>(loop_, gossip_, kNoticesPendingMax, kNoticeLane);
-  if (queue_.size() < kNoticesQueuedMax) queue_.push_back({std::string(node), std::move(payload)});
+  if (queue_.size() < kNoticesQueuedMax) queue_.insert({name, std::string(node), std::move(payload)});
   send_queued();
 }
 
 void NoticeSender::send_queued() {
-  for (; !queue_.empty(); queue_.pop_back()) {
-    const Notice& notice = queue_.back();
+  for (; !queue_.empty(); queue_.erase(queue_.begin())) {
+    const Notice& notice = *queue_.begin();
     const serf::Member* const member = gossip_.members().get(notice.node);
     if (member == nullptr || member->status != serf::Status::kAlive) continue;
-    const announce::DirectQueries::Request request{notice.node, member->endpoint(), name_, as_bytes(notice.payload),
-                                                   kNoticeWaits};
+    const announce::DirectQueries::Request request{notice.node, member->endpoint(), notice.name,
+                                                   as_bytes(notice.payload), kNoticeWaits};
     if (!queries_->start(request, [this](std::optional<Bytes>) { send_queued(); })) return;
   }
 }

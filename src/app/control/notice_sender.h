@@ -4,9 +4,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "app/control/query_client.h"
 #include "app/gossip/gossip_driver.h"
@@ -18,6 +18,10 @@ namespace shoal::app {
 /// restarting. It goes to the task (the parent process, `shoal task`) of each such server. The cause is probably
 /// shared, so the task stops increasing its restart delay. The payload is the server's port in decimal.
 inline constexpr std::string_view kOutageNotice = "outage";
+/// A sidecar sends these two notices to a task, with the server's port in decimal. It sends the first once, when the
+/// server has served well. It repeats the second while the server has been ejected, and has not served well since.
+inline constexpr std::string_view kServedNotice = "served";
+inline constexpr std::string_view kEjectedNotice = "ejected";
 /// A task sends this notice to ask a sidecar to restore the task's servers, which the sidecar took out of rotation
 /// because too many of their requests failed. There is no payload.
 inline constexpr std::string_view kReadmitNotice = announce::kReadmitQuery;
@@ -27,14 +31,11 @@ inline constexpr std::string_view kReadmitNotice = announce::kReadmitQuery;
 
 class NoticeSender {
  public:
-  /// `name` is kOutageNotice or kReadmitNotice.
-  NoticeSender(reactor::Loop& loop, GossipDriver& gossip, std::string_view name)
-      : loop_(loop), gossip_(gossip), name_(name) {}
+  NoticeSender(reactor::Loop& loop, GossipDriver& gossip) : loop_(loop), gossip_(gossip) {}
 
-  /// Queues a notice for the member `node`. The notice is dropped if the queue is full, or if the member is not alive
-  /// at the time of sending.
-  void send(std::string_view node, std::string payload = {});
-  [[nodiscard]] bool has_queue() const { return !queue_.empty(); }
+  /// Queues a notice for the member `node`. `name` is one of the constants above. The notice is dropped if it is queued
+  /// already, if the queue is full, or if the member is not alive at the time of sending.
+  void send(std::string_view name, std::string_view node, std::string payload = {});
   /// Returns false if the response does not belong to a notice from this sender.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
     return queries_ != nullptr && queries_->on_response(token, from, payload);
@@ -42,18 +43,19 @@ class NoticeSender {
 
  private:
   struct Notice {
+    std::string_view name;
     std::string node;
     std::string payload;
+    friend auto operator<=>(const Notice&, const Notice&) = default;
   };
 
   void send_queued();
 
   reactor::Loop& loop_;
   GossipDriver& gossip_;
-  std::string_view name_;
   // The first send() creates the client, because most processes never send a notice.
   std::unique_ptr<QueryClient> queries_;
-  std::vector<Notice> queue_;
+  std::set<Notice> queue_;  // The order of the names sends kServedNotice last, which is the least urgent.
 };
 
 }  // namespace shoal::app

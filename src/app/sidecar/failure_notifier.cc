@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hash.h"
 #include "sidecar/tasks/shared_failure.h"
 
 namespace shoal::app {
@@ -29,14 +30,20 @@ FailureNotifier::FailureNotifier(reactor::Loop& loop, GossipDriver& gossip, Etcd
       etcd_(etcd),
       core_(core),
       tell_core_(std::move(tell_core)),
-      sender_(loop, gossip, kOutageNotice),
-      timer_(loop, [this] {
-        if (loop_.now() >= scan_at_) scan();
-        if (etcd_ != nullptr) etcd_->notices().on_deadline(loop_.now());
-      }) {}
+      sender_(loop, gossip),
+      timer_(loop,
+             [this] {
+               if (loop_.now() >= scan_at_) scan();
+               if (etcd_ != nullptr) etcd_->notices().on_deadline(loop_.now());
+             }),
+      told_served_(core.registry().capacity()) {}
 
 void FailureNotifier::poll() {
-  if (std::exchange(changes_seen_, core_.file_changes()) != core_.file_changes()) scan_soon();
+  std::uint64_t changes = core_.file_changes();
+  for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) {
+    changes += core_.instance(proxy).ejector().servers_proven();
+  }
+  if (std::exchange(changes_seen_, changes) != changes) scan_soon();
   if (etcd_ == nullptr) return timer_.at(scan_at_);
   etcd_->notices().on_answers(loop_.now(), [this](std::string_view node, News news) {
     tell_core_(node, news);
@@ -54,7 +61,8 @@ bool FailureNotifier::on_query(std::uint64_t ref, const serf::QueryEvent& query)
 }
 
 void FailureNotifier::scan() {
-  const std::size_t records = core_.options().dry_run ? 0 : tell_shared_failures() + follow_ejected_keys();
+  const std::size_t records =
+      core_.options().dry_run ? 0 : tell_shared_failures() + follow_ejected_keys() + tell_track_records();
   const Duration rest = kScanRestPerNotice * static_cast<std::int64_t>(records);
   rests_until_ = loop_.now() + std::clamp(rest, kScanRestMin, kNoticesEvery);
   scan_at_ = records > 0 ? loop_.now() + kNoticesEvery : kNever;
@@ -62,13 +70,12 @@ void FailureNotifier::scan() {
 
 std::size_t FailureNotifier::tell_shared_failures() {
   const std::vector<std::uint32_t> records = sidecar::find_shared_failures(core_.registry());
-  const bool is_sender_busy = sender_.has_queue();
   for (const std::uint32_t record : records) {
     const sidecar::TaskRecord& task = core_.registry()[record];
     if (task.by_key && etcd_ != nullptr) {
       etcd_->notices().tell_shared_failure(loop_.now(), task.node.view());
-    } else if (!is_sender_busy && core_.registry().node_of(task).peer.is_shoal) {
-      sender_.send(task.node.view(), std::to_string(task.announcement->port));
+    } else if (core_.registry().node_of(task).peer.is_shoal) {
+      sender_.send(kOutageNotice, task.node.view(), std::to_string(task.announcement->port));
     }
   }
   return records.size();
@@ -85,6 +92,34 @@ std::size_t FailureNotifier::follow_ejected_keys() {
       etcd_->notices().on_ejected(loop_.now(), task.node.view(), etcd_->lease_of(task));
       ++count;
       break;
+    }
+  }
+  return count;
+}
+
+std::size_t FailureNotifier::tell_track_records() {
+  using Verdict = sidecar::TrackRecord::Verdict;
+  std::size_t count = 0;
+  for (std::uint32_t record = 0; record < core_.registry().size(); ++record) {
+    const sidecar::TaskRecord& task = core_.registry()[record];
+    if (!task.has_server() || !task.is_present()) continue;
+    Verdict verdict = Verdict::kUntried;
+    for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) {
+      const sidecar::Server* const server = core_.instance(proxy).find(task);
+      if (server != nullptr) verdict = std::max(verdict, server->track_record.verdict());
+    }
+    if (verdict == Verdict::kUntried) continue;
+    const bool is_key = task.by_key && etcd_ != nullptr;
+    const std::int64_t lease = is_key ? etcd_->lease_of(task) : 0;
+    const bool has_served = verdict == Verdict::kServedWell;
+    const std::uint64_t id = hash64(as_bytes(task.server.view()), static_cast<std::uint64_t>(lease));
+    if (has_served && std::exchange(told_served_[record], id) == id) continue;
+    count += has_served ? 0 : 1;
+    if (is_key) {
+      etcd_->notices().tell_track_record(loop_.now(), task.node.view(), lease, has_served);
+    } else if (core_.registry().node_of(task).peer.is_shoal) {
+      sender_.send(has_served ? kServedNotice : kEjectedNotice, task.node.view(),
+                   std::to_string(task.announcement->port));
     }
   }
   return count;

@@ -4,7 +4,8 @@
 // When most workers (the user's server processes) of a backend are failing (a "shared failure"), it notifies their
 // tasks, which then stop increasing the delay between worker restarts, because the cause probably lies elsewhere. It
 // also receives a task's request, after `shoal ready`, to restore a server that the sidecar has "ejected", that is,
-// taken out of rotation for failed or slow responses.
+// taken out of rotation for failed or slow responses. Finally, it tells each task its server's track record
+// (sidecar/policy/track_record.h), on which `shoal health` depends.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +15,7 @@
 #include "app/control/notice_sender.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/sidecar/etcd_source.h"
+#include "base/containers.h"
 #include "etcd/notices.h"
 #include "reactor/loop.h"
 #include "sidecar/core.h"
@@ -45,6 +47,8 @@ class FailureNotifier {
   // number of tasks in etcd whose server is ejected.
   std::size_t tell_shared_failures();
   std::size_t follow_ejected_keys();
+  /// Returns the number of tasks whose notice must be repeated.
+  std::size_t tell_track_records();
 
   reactor::Loop& loop_;
   GossipDriver& gossip_;
@@ -53,6 +57,8 @@ class FailureNotifier {
   TellCore tell_core_;
   NoticeSender sender_;
   reactor::Timer timer_;
+  // For each record, this identifies the last server whose task was told that it has served well.
+  ZeroedArray<std::uint64_t> told_served_;
   std::uint64_t changes_seen_ = 0;
   Instant scan_at_ = kNever;
   Instant rests_until_{};

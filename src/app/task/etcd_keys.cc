@@ -115,12 +115,8 @@ void EtcdKeys::readmit() {
   }
 }
 
-std::uint32_t EtcdKeys::take_shared_failures() {
-  std::uint32_t services = 0;
-  for (std::size_t i = 0; i < keys_.size(); ++i) {
-    if (keys_[i]->notices().take_shared_failure()) services |= 1U << backends_[i].service;
-  }
-  return services;
+void EtcdKeys::take_news(const std::function<void(std::size_t, const etcd::KeyNotices::News&)>& take) {
+  for (std::size_t i = 0; i < keys_.size(); ++i) take(backends_[i].service, keys_[i]->notices().take_news(loop_.now()));
 }
 
 void EtcdKeys::call_roll(etcd::RollCall& roll_call) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -50,9 +51,8 @@ class EtcdKeys {
   /// Asks the sidecars to restore any of the task's servers that they took out of rotation for failed or slow
   /// responses.
   void readmit();
-  /// Returns a bit mask, indexed by service. A bit is set if, since the last call, a sidecar has reported that most
-  /// workers in that service's backend are failing, which suggests a cause outside this task.
-  [[nodiscard]] std::uint32_t take_shared_failures();
+  /// Calls `take` for each key, with the index of its service and what the sidecars have said since the last call.
+  void take_news(const std::function<void(std::size_t service, const etcd::KeyNotices::News&)>& take);
 
   /// Asks the sidecars whether they support a task changing its port, if `roll_call` decides that such a query is due.
   /// `roll_call` receives the responses, and must stay valid until the event loop has stopped.

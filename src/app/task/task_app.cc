@@ -40,6 +40,7 @@
 #include "share/rule.h"
 #include "task/supervisor.h"
 #include "task/supervisor_log.h"
+#include "task/track_records.h"
 
 namespace shoal::app {
 namespace {
@@ -233,23 +234,23 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     etcd_.readmit();
     const serf::Members& members = gossip_.members();
     for (const serf::Slot slot : members.slots()) {
-      if (members[slot].role() == MemberRole::kSidecar) readmits_.send(members[slot].name.view());
+      if (members[slot].role() == MemberRole::kSidecar) readmits_.send(kReadmitNotice, members[slot].name.view());
     }
   }
 
   /// `services` has a bit for each service in whose backend most tasks fail.
-  void on_shared_failures(std::uint32_t services) {
-    if (services == 0) return;
-    for (std::size_t i = 0; i < services_.size(); ++i) {
-      if ((services >> i & 1U) != 0) services_.on_shared_failure(i);
-    }
+  void on_news(std::size_t service, const etcd::KeyNotices::News& news) {
+    if (news.has_served_well) track_records_.on_served_well(service);
+    if (news.is_ejected) track_records_.on_ejected(loop_.now(), service);
+    if (!news.is_failure_shared) return;
+    services_.on_shared_failure(service);
     drive_supervisor([this](Instant now) { supervisor_.on_shared_failure(now, supervisor_out_); });
   }
 
-  void on_outage_notice(std::uint64_t ref, const serf::QueryEvent& query) {
+  void on_notice(std::uint64_t ref, const serf::QueryEvent& query, const etcd::KeyNotices::News& news) {
     if (!is_notice_from(MemberRole::kSidecar, gossip_, query)) return;
     for (std::size_t i = 0; i < services_.size(); ++i) {
-      if (as_text(query.payload.view()) == std::to_string(services_.port(i))) on_shared_failures(1U << i);
+      if (as_text(query.payload.view()) == std::to_string(services_.port(i))) on_news(i, news);
     }
     gossip_.answer(ref, {});
   }
@@ -654,7 +655,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             gossip_.name(),
             before_.command().is_running(),
             etcd_.has_all_keys(),
-            renew_handler_.was_kept_out()};
+            renew_handler_.was_kept_out(),
+            track_records_.is_ejected_untried(loop_.now())};
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {
@@ -737,7 +739,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const std::uint32_t rejected = std::exchange(to_replace_, 0);
     if (rejected != 0 && rejected == supervisor_.generation() && !is_renewing())
       drive_supervisor([this](Instant now) { supervisor_.restart_worker(now, supervisor_out_); });
-    on_shared_failures(etcd_.take_shared_failures());
+    etcd_.take_news([this](std::size_t service, const auto& news) { on_news(service, news); });
     while (const auto verdict = drain_.poll()) {
       drive_supervisor([&](Instant now) { supervisor_.on_verdict(now, *verdict, supervisor_out_); });
     }
@@ -760,7 +762,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void on_query(std::uint64_t ref, const serf::QueryEvent& query) override {
     if (control_.on_query(ref, query)) return;
     if (query.name == announce::kSteerQuery) return on_steer(ref, query);
-    if (query.name == kOutageNotice) return on_outage_notice(ref, query);
+    if (query.name == kOutageNotice) return on_notice(ref, query, {.is_failure_shared = true});
+    if (query.name == kServedNotice) return on_notice(ref, query, {.has_served_well = true});
+    if (query.name == kEjectedNotice) return on_notice(ref, query, {.is_ejected = true});
     if (query.name != announce::kSolicitQuery) return;
     announcements_.on_solicit(ref, query.source.view(), query.payload.view());
   }
@@ -828,7 +832,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.
-  NoticeSender readmits_{loop_, gossip_, kReadmitNotice};
+  NoticeSender readmits_{loop_, gossip_};
+  task::TrackRecords track_records_{services_.size()};
   announce::Wish wish_ = announce::Wish::kNone;
   std::uint32_t crashes_ = 0;  // As in its tags. With retries, `shoal rollout` may see no other sign of them.
   admin::TaskState state_tag_ = admin::TaskState::kStarting;

@@ -102,9 +102,31 @@ void Ejector::follow_outage(Instant now, std::span<const std::uint32_t> rows, co
   }
 }
 
+/// An outage counts as shared only if no server is spared. The two thirds of follow_outage() would not do here, because
+/// a bad version can have that many of the servers during a deployment.
+void Ejector::follow_track_records(Instant now, std::span<const std::uint32_t> rows) {
+  using Verdict = TrackRecord::Verdict;
+  bool has_failing = false;
+  bool has_spared = false;
+  for (const std::uint32_t row : rows) {
+    Server& server = table_[row];
+    if (!is_judged(server)) continue;
+    const Verdict before = server.track_record.verdict();
+    server.track_record.add(server.traffic().last());
+    if (server.track_record.verdict() != before) ++servers_proven_;
+    if (server.track_record.verdict() == Verdict::kEjected) continue;
+    (server.outlier().health(now) == Health::kGood ? has_spared : has_failing) = true;
+  }
+  if (has_spared || !has_failing) return;
+  backends_[table_[rows[0]].backend_number].excuses_until = now + kOutageSpread;
+  for (const std::uint32_t row : rows) table_[row].track_record.excuse();
+}
+
 void Ejector::lift(Instant now, const TaskRecord& task) {
   const std::uint32_t row = table_.find(task.announcement->pool, task.server.view());
-  if (row == ServerTable::kNone || !table_[row].ejection.is_active()) return;
+  if (row == ServerTable::kNone) return;
+  table_[row].track_record.excuse();
+  if (!table_[row].ejection.is_active()) return;
   table_[row].ejection.lift(now);
   schedule_.plan(row);
 }
@@ -150,6 +172,7 @@ bool Ejector::excuse(Instant now, const Server& server, std::span<const std::uin
 void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual) {
   const BackendSample backend = sample(now, rows);
   follow_outage(now, rows, backend);
+  follow_track_records(now, rows);
   const bool has_ejected =
       std::any_of(rows.begin(), rows.end(), [this](std::uint32_t row) { return table_[row].ejection.is_active(); });
   if (has_ejected) pause_if_overloaded(now, rows, usual);
@@ -189,6 +212,7 @@ void Ejector::eject(Instant now, Server& server, Reporter& report) {
   // it is still slow, it delays some requests, and frequent returns would raise the 99th percentile of response times.
   state.begin(now, rng_, state.cause == Outlier::kSlow ? 2 : 1);
   if (now < backends_[server.backend_number].pardons_until) state.pardon(now);
+  if (now >= backends_[server.backend_number].excuses_until) server.track_record.on_ejected();
   server.stats->start_afresh();
   ++backends_[server.backend_number].ejections;
   report.status_changed(server);

@@ -47,6 +47,8 @@ class Ejector {
   [[nodiscard]] std::uint64_t ejections(std::uint32_t backend_number) const {
     return backends_[backend_number].ejections;
   }
+  /// Returns a number that grows whenever a server has served well for the first time.
+  [[nodiscard]] std::uint64_t servers_proven() const { return servers_proven_; }
 
  private:
   struct Backend {
@@ -55,11 +57,13 @@ class Ejector {
     EjectionPause for_clients;
     bool is_in_outage;
     Instant pardons_until;
+    Instant excuses_until;  // Until this time, an ejection does not enter a server's track record.
   };
 
   [[nodiscard]] bool is_on_for(Outlier cause, std::string_view backend) const;
   [[nodiscard]] BackendSample sample(Instant now, std::span<const std::uint32_t> rows);
   void follow_outage(Instant now, std::span<const std::uint32_t> rows, const BackendSample& sampled);
+  void follow_track_records(Instant now, std::span<const std::uint32_t> rows);
   void pause_if_overloaded(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual);
   /// Returns true if a failing server should stay in rotation, because its sticky clients seem to cause the failures.
   [[nodiscard]] bool excuse(Instant now, const Server& server, std::span<const std::uint32_t> rows);
@@ -70,6 +74,7 @@ class Ejector {
   PlanSchedule& schedule_;
   const BackendCatalog& catalog_;
   Rng rng_;
+  std::uint64_t servers_proven_ = 0;
   ZeroedArray<Backend> backends_{ServerTable::kBackendsMax + 1};
 };
 

@@ -18,6 +18,7 @@
 #include "sidecar/policy/decide.h"
 #include "sidecar/policy/outliers.h"
 #include "sidecar/policy/reconciler.h"
+#include "sidecar/policy/track_record.h"
 #include "sidecar/policy/warm_up_level.h"
 #include "sidecar/table/server_retry.h"
 
@@ -312,6 +313,7 @@ class Server {
   // ServerTable owns the statistics. The pointer may be null until the server's counters are first read.
   RequestStats* stats = nullptr;
   EjectionState ejection;
+  TrackRecord track_record;
   ShareState share;
   SuccessionState succession;
   std::uint64_t dry_run_hash = 0;  // This is a hash of the commands that a dry run logged last, or 0.

@@ -28,6 +28,7 @@ struct TaskCondition {
   bool has_earlier_keys = false;  // True if etcd still has all keys of the task, though perhaps with earlier values.
   // True if the last failed renewal had a ready worker, which only did not get into rotation.
   bool was_renewal_kept_out = false;
+  bool is_ejected_untried = false;  // True if a sidecar has ejected the task, which has never served well.
 };
 
 [[nodiscard]] admin::TaskState task_state_of(task::Supervisor::State state);

@@ -21,7 +21,12 @@ struct Exchange {
       sidecar.on_answers(now, [this](std::string_view, News one) { news.push_back(one); });
     }
   }
-  [[nodiscard]] bool is_idle() const { return task.next_deadline() == kNever && sidecar.next_deadline() == kNever; }
+  /// Returns true if nothing is polled any more, once the task knows that it has served well.
+  [[nodiscard]] bool becomes_idle(std::int64_t lease = kLease) {
+    sidecar.tell_track_record(now, "a", lease, true);
+    pass(LeaseFlags::kTtl);
+    return task.take_news(now).has_served_well && task.next_deadline() == kNever && sidecar.next_deadline() == kNever;
+  }
 
   Instant now = Instant{} + 1h;
   test::EtcdStore store;
@@ -37,14 +42,14 @@ TEST_CASE_FIXTURE(Exchange, "a sidecar follows a failure of any length, and can 
   sidecar.on_withdrawn(now, "a", kLease);
   pass(5min);
   CHECK(news == std::vector{News::kFailing});
-  CHECK(!task.take_shared_failure());
+  CHECK(!task.take_news(now).is_failure_shared);
   sidecar.tell_shared_failure(now, "a");
   pass(2s);
-  CHECK(task.take_shared_failure());
+  CHECK(task.take_news(now).is_failure_shared);
   task.follow(now, kLease + 1, false);
   pass(10s);
   CHECK(news == std::vector{News::kFailing, News::kNotFailing});
-  CHECK(is_idle());
+  CHECK(becomes_idle(kLease + 1));
 }
 
 TEST_CASE_FIXTURE(Exchange, "a task that stops does not fail") {
@@ -52,7 +57,7 @@ TEST_CASE_FIXTURE(Exchange, "a task that stops does not fail") {
   sidecar.on_withdrawn(now, "a", kLease);
   pass(10s);
   CHECK(news.empty());
-  CHECK(is_idle());
+  CHECK(becomes_idle());
 }
 
 TEST_CASE_FIXTURE(Exchange, "each `shoal ready` ends one ejection") {
@@ -64,7 +69,20 @@ TEST_CASE_FIXTURE(Exchange, "each `shoal ready` ends one ejection") {
   }
   pass(10s);
   CHECK(news == std::vector{News::kReadmit, News::kReadmit});
-  CHECK(is_idle());
+  CHECK(becomes_idle());
+}
+
+TEST_CASE_FIXTURE(Exchange, "a task that has long been without requests still learns its track record") {
+  task.follow(now, kLease, false);
+  pass(1h);
+  CHECK(!task.take_news(now).is_ejected);
+  for (int scan = 0; scan < 5; ++scan) {
+    sidecar.tell_track_record(now, "a", kLease, false);
+    pass(2s);
+  }
+  CHECK(task.take_news(now).is_ejected);
+  pass(10min);
+  CHECK(becomes_idle());
 }
 
 }  // namespace shoal::etcd::notices_test
