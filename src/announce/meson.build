@@ -1,4 +1,4 @@
-# nanopb and the generated code are seen by this folder alone.
+# The generated code is seen by this folder alone.
 announce_sources = files('announcer_move.cc',
   'announcer.cc', 'announcer_set.cc', 'announcer_view.cc', 'codec.cc', 'direct_query.cc',
   'haproxy_list.cc', 'haproxy_mark.cc',

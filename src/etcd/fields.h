@@ -39,16 +39,11 @@ class FieldReader {
   }
 
  private:
-  enum Kind : std::uint8_t { kNumber = 0, kEightBytes = 1, kBytes = 2, kFourBytes = 5 };
-
-  bool take_number(std::uint64_t& out);
-  bool take_bytes(std::uint64_t size);
-
   Bytes left_;
   Bytes bytes_;
   std::uint64_t number_ = 0;
   std::uint32_t field_ = 0;
-  std::uint8_t kind_ = kNumber;
+  std::uint8_t kind_ = 0;
   bool ok_ = true;
 };
 
@@ -66,8 +61,6 @@ class FieldWriter {
   void message(std::uint32_t field, std::string_view value);
 
  private:
-  void put(std::uint64_t value);
-
   std::string& out_;
 };
 

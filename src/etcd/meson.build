@@ -26,5 +26,5 @@ etcd_sources = files(
   'survey.cc',
   'watcher.cc',
 )
-etcd_lib = static_library('etcd', etcd_sources, implicit_include_directories: false, cpp_args: etcd_root, dependencies: [base_dep, route_dep, share_dep, nghttp2])
+etcd_lib = static_library('etcd', etcd_sources, implicit_include_directories: false, cpp_args: etcd_root, dependencies: [base_dep, route_dep, share_dep, nanopb, nghttp2])
 etcd_dep = declare_dependency(link_with: etcd_lib, compile_args: etcd_root, dependencies: [base_dep, route_dep, share_dep])

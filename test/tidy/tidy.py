@@ -70,10 +70,11 @@ SUBFOLDERS = {  # Of one layer; "" is its top. Each may include only those befor
     "reactor": ["", "fs", "net", "dns", "process"],
     "sidecar": ["tasks", "policy", "gossip", "table", "rotation", "runtime", "", "file"],
 }
-THIRD_PARTY = {  # Header, as a regular expression: the one folder that may see it.
+THIRD_PARTY = {  # Header, as a regular expression: the folders that may see it.
     r"uv\.h|uv/.*": "reactor",
     r"ares.*\.h": "reactor",
-    r"(nanopb/)?pb(_\w+)?\.h|shoal\.pb\.h": "announce",
+    r"(nanopb/)?pb(_\w+)?\.h": "announce and etcd",
+    r"shoal\.pb\.h": "announce",
     r"re2/.*": "serf",
     r"nettle/base64\.h": "base",
     r"nettle/(?!base64).*": "wire",
@@ -197,7 +198,7 @@ def check_includes(tidy, path, text):
                 for m in re.finditer(r'^\s*#\s*include\s*(["<])([^">]+)[">]', text, re.M)]
     for line, mark, header in includes:
         for expression, owner in THIRD_PARTY.items():
-            if re.fullmatch(expression, header) and not in_test and folder != owner:
+            if re.fullmatch(expression, header) and not in_test and folder not in owner.split(" and "):
                 tidy.breach(path, line, f"{header} belongs to {owner} alone")
         first, its_position = layer_of(os.path.dirname(header))
         if mark == '"' and first == folder and its_position > position:
