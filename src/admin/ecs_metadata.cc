@@ -1,31 +1,14 @@
 #include "admin/ecs_metadata.h"
 
 #include <algorithm>
-#include <charconv>
 
-#include "admin/http_head.h"
+#include "admin/http_client.h"
 #include "base/json.h"
 
 namespace shoal::admin {
 namespace {
 
 constexpr std::size_t kEcsValueMax = 64;
-
-/// Decodes a chunked body, stopping at the first chunk that is incomplete or malformed.
-std::string join_chunks(std::string_view body) {
-  std::string out;
-  for (;;) {
-    std::size_t size = 0;
-    const std::size_t line_end = body.find("\r\n");
-    if (line_end == std::string_view::npos) return out;
-    if (std::from_chars(body.data(), body.data() + line_end, size, 16).ec != std::errc{} || size == 0) return out;
-    body.remove_prefix(line_end + 2);
-    if (size > body.size()) return out;
-    out += body.substr(0, size);
-    if (body.substr(size, 2) != "\r\n") return out;
-    body.remove_prefix(size + 2);
-  }
-}
 
 bool is_plain_value(std::string_view value) {
   return value.size() <= kEcsValueMax && std::all_of(value.begin(), value.end(), [](char c) {
@@ -55,16 +38,14 @@ Result<EcsRequest> ecs_task_request(std::string_view url) {
 }
 
 Result<EcsTask> read_ecs_task(std::string_view answer) {
-  if (answer.size() > kEcsAnswerMax) return Error{0, "the response is longer than 1 MiB"};
-  const std::size_t head_end = answer.find(kHttpHeadEnd);
-  const std::optional<HttpResponseHead> head = parse_http_response_head(answer.substr(0, head_end));
-  if (head_end == std::string_view::npos || !head) return Error{0, "the response is not HTTP, or is incomplete"};
-  if (head->first.status != 200) return Error{0, "the response has status " + std::to_string(head->first.status)};
-  const std::string_view rest = answer.substr(head_end + kHttpHeadEnd.size());
-  const std::string body = head->is_chunked ? join_chunks(rest) : std::string(rest);
+  // A response without a length counts as ended here, because the end of its JSON shows whether it is whole.
+  const auto read = read_http_response(answer, {.has_ended = true, .bytes_max = kEcsAnswerMax});
+  if (!read.ok()) return read.error();
+  const HttpResponse response = read.value().value_or(HttpResponse());
+  if (response.status != 200) return Error{0, "the response has status " + std::to_string(response.status)};
   EcsTask task;
   std::string arn;
-  JsonReader reader(body);
+  JsonReader reader(response.body);
   const bool is_whole = reader.object([&](std::string_view key) {
     std::string* const field = key == "AvailabilityZone" ? &task.zone
                                : key == "Revision"       ? &task.revision

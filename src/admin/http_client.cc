@@ -1,5 +1,6 @@
 #include "admin/http_client.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -9,7 +10,9 @@
 namespace shoal::admin {
 namespace {
 
-using ResponseState = HttpResponseParser::State;
+constexpr std::size_t kShoalHeadBytesMax = std::size_t{8} * 1024;
+
+enum class ResponseState : std::uint8_t { kReading, kComplete, kFailed };
 
 /// Appends the chunks of `text` to `body`. The trailer after the last chunk is not awaited, because nothing uses it.
 ResponseState read_response_chunks(std::string_view text, std::string& body) {
@@ -33,6 +36,7 @@ ResponseState read_response_into(HttpResponse& response, std::string_view text, 
   std::optional<HttpResponseHead> head;
   do {
     const std::size_t end = text.find(kHttpHeadEnd);
+    if (reading.is_from_shoal && std::min(end, text.size()) > kShoalHeadBytesMax) return ResponseState::kFailed;
     if (end == std::string_view::npos) return ResponseState::kReading;
     response.head = text.substr(0, end);
     text.remove_prefix(end + kHttpHeadEnd.size());
@@ -40,6 +44,9 @@ ResponseState read_response_into(HttpResponse& response, std::string_view text, 
     if (!head) return ResponseState::kFailed;
     response.status = head->first.status;
   } while (response.status < 200);
+  const bool is_as_shoals = head->first.minor_version == 1 && !head->is_chunked &&
+                            head->content_length.value_or(UINT64_MAX) <= reading.bytes_max;
+  if (reading.is_from_shoal && !is_as_shoals) return ResponseState::kFailed;
   if (reading.is_for_head || response.status == 204 || response.status == 304) return ResponseState::kComplete;
   if (head->is_chunked) return read_response_chunks(text, response.body);
   if (head->content_length) {
@@ -66,37 +73,6 @@ std::string http_request(const ApiEndpoint& endpoint, std::string_view json, std
   return out;
 }
 
-HttpResponseParser::State HttpResponseParser::on_bytes(Bytes bytes) {
-  std::string_view text = as_text(bytes);
-  if (state_ == State::kReading && !in_body_) {
-    const std::size_t before = head_.size();
-    head_ += text.substr(0, kHeadMax - head_.size());
-    // The end may have begun in an earlier piece.
-    const std::size_t end = head_.find(kHttpHeadEnd, before < 3 ? 0 : before - 3);
-    if (end == std::string::npos) {
-      if (head_.size() == kHeadMax) state_ = State::kFailed;
-      return state_;
-    }
-    text.remove_prefix(end + kHttpHeadEnd.size() - before);
-    take_head(std::string_view(head_).substr(0, end));
-    in_body_ = true;
-  }
-  if (state_ != State::kReading) return state_;
-  body_ += text.substr(0, body_wanted_ - body_.size());
-  if (body_.size() == body_wanted_) state_ = State::kComplete;
-  return state_;
-}
-
-void HttpResponseParser::take_head(std::string_view text) {
-  const std::optional<HttpResponseHead> head = parse_http_response_head(text);
-  if (!head || head->first.minor_version != 1 || !head->content_length || *head->content_length > kBodyMax) {
-    state_ = State::kFailed;
-    return;
-  }
-  status_ = head->first.status;
-  body_wanted_ = static_cast<std::size_t>(*head->content_length);
-}
-
 std::string_view HttpResponse::field(std::string_view lower_case) const {
   for (std::string_view rest = head; !rest.empty();) {
     const std::optional<HttpField> found = parse_http_field(take_word(rest, "\r\n"));
@@ -106,14 +82,14 @@ std::string_view HttpResponse::field(std::string_view lower_case) const {
 }
 
 Result<std::optional<HttpResponse>> read_http_response(std::string_view received, HttpReading reading) {
-  const bool is_too_long = received.size() > kHttpResponseBytesMax;
+  const bool is_too_long = received.size() > reading.bytes_max;
   // A response that is too long is truncated below. It must not count as complete because the connection has closed.
   if (is_too_long) reading.has_ended = false;
   HttpResponse response;
-  const ResponseState state = read_response_into(response, received.substr(0, kHttpResponseBytesMax), reading);
+  const ResponseState state = read_response_into(response, received.substr(0, reading.bytes_max), reading);
   if (state == ResponseState::kComplete) return std::optional(std::move(response));
   if (state == ResponseState::kFailed) return Error{0, "the response is not valid HTTP/1"};
-  if (is_too_long) return Error{0, "the response is longer than 32 KiB"};
+  if (is_too_long) return Error{0, "the response is longer than " + std::to_string(reading.bytes_max >> 10) + " KiB"};
   if (reading.has_ended) return Error{0, "the server closed the connection before its response was complete"};
   return std::optional<HttpResponse>();
 }

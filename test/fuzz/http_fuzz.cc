@@ -86,18 +86,18 @@ void requests(Bytes all) {
     const HttpError& error = whole.error();
     SHOAL_ASSERT(error.status >= 400 && error.status < 600 && !error.message.empty());
     // The answer to it is one that our client reads.
-    HttpResponseParser client;
-    SHOAL_ASSERT(client.on_bytes(as_bytes(http_response(error))) == HttpResponseParser::State::kComplete);
-    SHOAL_ASSERT(client.status() == error.status && !error_from_json(error.status, client.body()).message.empty());
+    const HttpResponse read = read_http_response(http_response(error), kFromShoal).value().value_or(HttpResponse());
+    SHOAL_ASSERT(read.status == error.status && !error_from_json(error.status, read.body).message.empty());
   }
 }
 
+/// Only a response with a length is complete, and further bytes do not change it or mend a broken one.
 void answers(Bytes all) {
-  HttpResponseParser whole, pieces;
-  const HttpResponseParser::State state = whole.on_bytes(all);
-  SHOAL_ASSERT(in_pieces(pieces, all, 1) == state);
-  if (state != HttpResponseParser::State::kComplete) return;
-  SHOAL_ASSERT(pieces.status() == whole.status() && pieces.body() == whole.body());
+  const auto early = read_http_response(as_text(all.first(all.size() / 2)), kFromShoal);
+  const auto late = read_http_response(as_text(all), kFromShoal);
+  if (!early.ok()) SHOAL_ASSERT(!late.ok());
+  if (early.ok() && early.value()) SHOAL_ASSERT(late.value() == early.value());
+  if (late.ok() && late.value()) SHOAL_ASSERT(!late.value()->field("content-length").empty());
 }
 
 /// Further bytes do not change a complete response or mend a broken one, and the end of the connection always decides.

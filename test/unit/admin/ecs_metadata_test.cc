@@ -17,8 +17,7 @@ namespace {
 
 std::string plain(const std::string& body) { return "HTTP/1.1 200 OK\r\n\r\n" + body; }
 
-/// Returns an HTTP response with `body` in chunks of random size. The response stops right after the body's last byte,
-/// so it lacks the final CRLF and the terminating empty chunk.
+/// Returns an HTTP response with `body` in chunks of random size. It stops after the line of the last chunk.
 std::string chunked(std::string_view body, Rng& rng) {
   std::string out = "HTTP/1.1 200 OK\r\ntransfer-ENCODING: Chunked\r\n";
   while (!body.empty()) {
@@ -28,7 +27,7 @@ std::string chunked(std::string_view body, Rng& rng) {
     out += std::string("\r\n") + hex.data() + (rng.one_in(4) ? ";a=b\r\n" : "\r\n") + std::string(piece);
     body.remove_prefix(piece.size());
   }
-  return out;
+  return out + "\r\n0\r\n";
 }
 
 std::string error_of(const std::string& answer) {
@@ -79,15 +78,15 @@ TEST_CASE("the id is the end of the task's ARN in either format, and an odd one 
 TEST_CASE("a metadata answer that is of no use says why") {
   const std::string head = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
   const std::pair<std::string, const char*> cases[] = {
-      {"", "not HTTP"},
-      {"SSH-2.0\r\n\r\n{}", "not HTTP"},
+      {"", "before its response was complete"},
+      {"SSH-2.0\r\n\r\n{}", "not valid HTTP"},
       {"HTTP/1.1 302 Found\r\nLocation: /other\r\n\r\n{}", "status 302"},
       {plain("[]"), "not a JSON object"},
       {plain(R"({"Revision":{}})"), "not a JSON object"},
       {plain(R"({"AvailabilityZone":"a,b=c"})"), "not a word"},
       {plain(R"({"Revision":")" + std::string(65, '1') + "\"}"), "not a word"},
-      {head + "ffffffffffffffff\r\n{}\r\n", "incomplete"},
-      {head + "1\r\n{..1\r\n}\r\n", "incomplete"},
+      {head + "ffffffffffffffff\r\n{}\r\n", "before its response was complete"},
+      {head + "1\r\n{..1\r\n}\r\n", "not valid HTTP"},
       {head + "1\r\n{\r\n0\r\n\r\n1\r\n}\r\n", "incomplete"}};
   for (const auto& one : cases) {
     CAPTURE(one.first);
@@ -96,7 +95,7 @@ TEST_CASE("a metadata answer that is of no use says why") {
   std::string longest = plain("{}");
   longest.resize(kEcsAnswerMax, ' ');
   CHECK(error_of(longest) == "none");
-  CHECK(error_of(longest + " ") == "the response is longer than 1 MiB");
+  CHECK(error_of(longest + " ") == "the response is longer than 1024 KiB");
 }
 
 TEST_CASE("a metadata answer reads the same in any chunks, and no part of it passes for the whole") {

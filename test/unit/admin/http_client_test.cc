@@ -14,11 +14,11 @@ using namespace shoal::admin;
 
 namespace {
 
-using State = HttpResponseParser::State;
+enum class State : std::uint8_t { kReading, kComplete, kFailed };
 
 State judge(std::string_view text) {
-  HttpResponseParser parser;
-  return parser.on_bytes(as_bytes(text));
+  const auto read = read_http_response(text, kFromShoal);
+  return !read.ok() ? State::kFailed : read.value() ? State::kComplete : State::kReading;
 }
 
 /// Returns the body of the response in `text`, or the error, or "more" if the response is incomplete.
@@ -53,18 +53,11 @@ TEST_CASE("what the client writes the server reads, for every endpoint") {
   }
 }
 
-TEST_CASE("what the server writes the client reads, in pieces of any size") {
-  const std::string text = http_response(404, "{\"error\":\"x\r\n\r\n\"}");
-  for (std::size_t step = 1; step <= text.size(); ++step) {
-    HttpResponseParser parser;
-    for (std::size_t at = 0; at < text.size(); at += step) {
-      CHECK(parser.state() == State::kReading);
-      parser.on_bytes(as_bytes(std::string_view(text).substr(at, step)));
-    }
-    CHECK(parser.state() == State::kComplete);
-    CHECK(parser.status() == 404);
-    CHECK(parser.body() == "{\"error\":\"x\r\n\r\n\"}");
-  }
+TEST_CASE("what the server writes the client reads") {
+  const std::string body = "{\"error\":\"x\r\n\r\n\"}" + std::string(kHttpResponseBytesMax, ' ');
+  const auto read = read_http_response(http_response(404, body), kFromShoal);
+  CHECK(read.value().value_or(HttpResponse()).status == 404);
+  CHECK(read.value().value_or(HttpResponse()).body == body);
 }
 
 TEST_CASE("an answer that is cut short is not complete") {
@@ -79,6 +72,7 @@ TEST_CASE("an answer that no shoal gives is a failure") {
   CHECK(judge("HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n") == State::kFailed);
   CHECK(judge("HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n") == State::kFailed);
   CHECK(judge("HTTP/1.1 xyz OK\r\nContent-Length: 0\r\n\r\n") == State::kFailed);
+  CHECK(judge("HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n") == State::kFailed);
   CHECK(judge("SSH-2.0-OpenSSH\r\n\r\n") == State::kFailed);
   CHECK(judge(std::string(9000, 'x')) == State::kFailed);
 }

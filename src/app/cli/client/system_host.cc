@@ -47,10 +47,9 @@ class Exchange final : private reactor::ClientStreamHandler {
 
   /// Returns the response, or an error if no complete response arrived. REQUIRES: `done` has been called.
   [[nodiscard]] Result<cli::ControlReply> reply() const {
-    using State = admin::HttpResponseParser::State;
-    if (response_.state() == State::kFailed) return Error{EPROTO, socket_ + ": " + error_, ErrorKind::kGarbled};
-    if (response_.state() != State::kComplete) return Error{ETIME, socket_ + ": " + error_, ErrorKind::kSilent};
-    return cli::ControlReply{response_.status(), response_.body()};
+    if (is_garbled_) return Error{EPROTO, socket_ + ": " + error_, ErrorKind::kGarbled};
+    if (!response_) return Error{ETIME, socket_ + ": " + error_, ErrorKind::kSilent};
+    return cli::ControlReply{response_->status, response_->body};
   }
 
   /// Returns the pid of the connected peer, or 0 if it is not visible in our pid namespace.
@@ -76,11 +75,12 @@ class Exchange final : private reactor::ClientStreamHandler {
 
  private:
   void on_bytes(Bytes bytes) override {
-    switch (response_.on_bytes(bytes)) {
-      case admin::HttpResponseParser::State::kReading: return;
-      case admin::HttpResponseParser::State::kComplete: return end({});
-      case admin::HttpResponseParser::State::kFailed: return end("the program on this socket is not shoal");
-    }
+    received_ += as_text(bytes);
+    auto read = admin::read_http_response(received_, admin::kFromShoal);
+    is_garbled_ = !read.ok();
+    if (is_garbled_) return end("the program on this socket is not shoal");
+    response_ = std::move(read.value());
+    if (response_) end({});
   }
   void on_closed(const Error&) override { end("it closed the connection without an answer"); }
   void end(std::string error) {
@@ -95,7 +95,9 @@ class Exchange final : private reactor::ClientStreamHandler {
   std::function<void()> done_;
   reactor::ClientStream stream_;
   reactor::Timer timer_;
-  admin::HttpResponseParser response_;
+  std::string received_;
+  std::optional<admin::HttpResponse> response_;
+  bool is_garbled_ = false;
   std::string socket_;
   std::string error_;
 };

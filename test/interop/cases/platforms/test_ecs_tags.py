@@ -92,7 +92,7 @@ def test_a_task_that_gets_no_tags_from_ecs_says_why_and_serves(scene):
     ecs = Metadata(silent=None, moved=b"HTTP/1.1 302 Found\r\nLocation: /v4/other/task\r\n\r\n", cut=answer()[:-1],
                    long=answer(Cluster="x" * 2**20), zoneless=answer(AvailabilityZone=None), full=answer(),
                    stopped=None, httpd=None)
-    cases = {"silent": "no answer within 5 s", "moved": "status 302", "cut": "is incomplete", "long": "than 1 MiB",
+    cases = {"silent": "no answer within 5 s", "moved": "status 302", "cut": "was complete", "long": "than 1024 KiB",
              "zoneless": "has no AvailabilityZone", "full": "no room for version", "unset": "is not set",
              "closed": "nothing is listening there", "named": "with an IP address"}
     variable = "ECS_CONTAINER_METADATA_URI_V4"
