@@ -3,84 +3,68 @@
 #include <nettle/base64.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 
 namespace shoal {
 namespace {
 
-/// Three bytes or fewer.
-std::array<char, 4> encode_group(Bytes bytes) {
-  std::array<char, 4> letters{};
-  ::base64_encode_raw(letters.data(), bytes.size(), bytes.data());
-  return letters;
+/// Decodes letters without padding. nettle would skip white space, and does not know the size of `out`.
+std::optional<std::size_t> decode_letters(base64_decode_ctx& decoder, std::string_view letters, MutableBytes out) {
+  const bool has_others = std::any_of(letters.begin(), letters.end(), [](char c) { return c <= ' ' || c == '='; });
+  if (has_others || letters.size() % 4 == 1 || letters.size() * 3 / 4 > out.size()) return std::nullopt;
+  std::size_t size = out.size();
+  if (::base64_decode_update(&decoder, &size, out.data(), letters.size(), letters.data()) == 0) return std::nullopt;
+  return size;
 }
 
-/// False for a character that may not stand here.
-bool decode_letter(base64_decode_ctx& decoder, char letter, ByteWriter& out) {
-  std::uint8_t byte = 0;
-  const int size = letter > ' ' ? ::base64_decode_single(&decoder, &byte, letter) : -1;  // nettle skips white space.
-  if (size > 0) out.u8(byte);
-  return size >= 0;
+std::optional<std::size_t> decode_padded(base64_decode_ctx& decoder, std::string_view text, MutableBytes out) {
+  ::base64_decode_init(&decoder);
+  const std::string_view letters = text.substr(0, text.find_last_not_of('=') + 1);
+  if (text.size() % 4 != 0 || text.size() - letters.size() > 2) return std::nullopt;
+  return decode_letters(decoder, letters, out);
 }
 
 }  // namespace
 
 void base64_encode(ByteWriter& out, Bytes bytes) {
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    const std::array<char, 4> letters = encode_group(bytes.subspan(at, std::min<std::size_t>(3, bytes.size() - at)));
-    out.put(std::string_view(letters.data(), letters.size()));
-  }
+  const MutableBytes space = out.free_space();
+  out.advance(base64_size(bytes.size()));
+  if (out.ok()) ::base64_encode_raw(reinterpret_cast<char*>(space.data()), bytes.size(), bytes.data());
 }
 
 std::string base64_text(Bytes bytes) {
   std::string text(base64_size(bytes.size()), '\0');
-  ByteWriter writer({reinterpret_cast<std::uint8_t*>(text.data()), text.size()});
-  base64_encode(writer, bytes);
+  ::base64_encode_raw(text.data(), bytes.size(), bytes.data());
   return text;
 }
 
 std::string base64url_text(Bytes bytes) {
-  std::string text = base64_text(bytes);
+  base64_encode_ctx encoder;
+  ::base64url_encode_init(&encoder);
+  std::string text(base64_size(bytes.size()), '\0');
+  const std::size_t size = ::base64_encode_update(&encoder, text.data(), bytes.size(), bytes.data());
+  ::base64_encode_final(&encoder, text.data() + size);
   std::erase(text, '=');
-  for (char& c : text) c = c == '+' ? '-' : c == '/' ? '_' : c;
   return text;
 }
 
 std::optional<std::size_t> base64_decode(std::string_view text, MutableBytes out) {
   base64_decode_ctx decoder;
-  ::base64_decode_init(&decoder);
-  ByteWriter writer(out);
-  for (const char c : text) {
-    if (!decode_letter(decoder, c, writer)) return std::nullopt;
-  }
-  // nettle takes "A===", and letters behind padding.
-  const std::size_t padding = text.size() - std::min(text.find('='), text.size());
-  const bool is_whole = text.size() == base64_size(writer.size()) && padding == (3 - writer.size() % 3) % 3;
-  if (!writer.ok() || ::base64_decode_final(&decoder) == 0 || !is_whole) return std::nullopt;
-  return writer.size();
+  const std::optional<std::size_t> size = decode_padded(decoder, text, out);
+  std::uint8_t none = 0;
+  // nettle checks the unused bits when it meets the padding.
+  return size && text.ends_with('=') && ::base64_decode_single(&decoder, &none, '=') < 0 ? std::nullopt : size;
 }
 
 std::optional<std::size_t> base64_decode_key(std::string_view text, MutableBytes out) {
-  constexpr std::string_view kAround = " \t\r\n\"'";
-  const std::size_t first = text.find_first_not_of(kAround);
-  if (first == std::string_view::npos) return 0;
-  text = text.substr(first, text.find_last_not_of(kAround) - first + 1);
   base64_decode_ctx decoder;
-  ::base64_decode_init(&decoder);
-  ByteWriter writer(out);
-  std::uint32_t letters = 0, padding = 0;
-  for (const char c : text) {
-    if (c == '\r' || c == '\n') continue;
-    if (c == '=') {
-      ++padding;
-      continue;
-    }
-    if (padding > 0 || !decode_letter(decoder, c == '-' ? '+' : c == '_' ? '/' : c, writer)) return std::nullopt;
-    ++letters;
-  }
-  if (!writer.ok() || letters % 4 == 1 || padding > 2) return std::nullopt;
-  return writer.size();
+  return decode_padded(decoder, text, out);
+}
+
+std::optional<std::size_t> base64url_decode(std::string_view text, MutableBytes out) {
+  base64_decode_ctx decoder;
+  ::base64url_decode_init(&decoder);
+  return decode_letters(decoder, text, out);
 }
 
 }  // namespace shoal

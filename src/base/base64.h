@@ -22,9 +22,10 @@ void base64_encode(ByteWriter& out, Bytes bytes);
 /// How many bytes were written to `out`; nothing when `text` is not base64 or does not fit: then `out` may hold a part.
 [[nodiscard]] std::optional<std::size_t> base64_decode(std::string_view text, MutableBytes out);
 
-/// The same for a key as people, files and secret stores hand it on: white space and quotation marks around it, line
-/// ends in it, the letters of URLs (- and _), missing padding, and any last bits. Each has one reading; serf takes the
-/// last.
+/// Decodes a gossip key as serf does. Unlike base64_decode(), this ignores the unused bits of the last letter.
 [[nodiscard]] std::optional<std::size_t> base64_decode_key(std::string_view text, MutableBytes out);
+
+/// Decodes the result of base64url_text().
+[[nodiscard]] std::optional<std::size_t> base64url_decode(std::string_view text, MutableBytes out);
 
 }  // namespace shoal

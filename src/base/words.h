@@ -8,6 +8,12 @@ namespace shoal {
 
 inline constexpr std::string_view kWhiteSpace = " \t\r\n";
 
+/// Returns `text` without the `blanks` at its ends.
+[[nodiscard]] constexpr std::string_view trimmed(std::string_view text, std::string_view blanks = kWhiteSpace) {
+  text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
+  return text.substr(0, text.find_last_not_of(blanks) + 1);
+}
+
 /// Skips leading separators, then removes and returns the next word. The result is empty only if no words are left.
 inline std::string_view take_word(std::string_view& text, std::string_view separators = kWhiteSpace) {
   text.remove_prefix(std::min(text.find_first_not_of(separators), text.size()));

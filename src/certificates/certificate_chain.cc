@@ -1,7 +1,5 @@
 #include "certificates/certificate_chain.h"
 
-#include <charconv>
-#include <chrono>
 #include <optional>
 #include <utility>
 
@@ -13,28 +11,6 @@ namespace shoal::certificates {
 namespace {
 
 constexpr std::string_view kAlternativeNamesOid = "\x55\x1d\x11";
-
-/// Parses a validity time (RFC 5280, section 4.1.2.5) into Unix milliseconds.
-std::optional<std::int64_t> read_time(const tls::Element& element) {
-  constexpr std::uint8_t kUtcTime = 0x17;
-  std::string_view text = as_text(element.content);
-  const std::size_t year_digits = element.tag == kUtcTime ? 2 : 4;
-  if (text.size() != year_digits + 11 || text.find_first_not_of("0123456789") != text.size() - 1) return std::nullopt;
-  const auto take = [&text](std::size_t digits) {
-    unsigned number = 0;
-    std::from_chars(text.data(), text.data() + digits, number);
-    text.remove_prefix(digits);
-    return number;
-  };
-  auto year = static_cast<int>(take(year_digits));
-  if (element.tag == kUtcTime) year += year < 50 ? 2000 : 1900;
-  const std::chrono::month month(take(2));
-  const std::chrono::year_month_day date(std::chrono::year(year), month, std::chrono::day(take(2)));
-  if (!date.ok()) return std::nullopt;
-  std::int64_t seconds = std::chrono::sys_days(date).time_since_epoch().count();
-  for (const int factor : {24, 60, 60}) seconds = seconds * factor + take(2);
-  return seconds * 1000;
-}
 
 /// Searches a list of DER sequences for the one that starts with `oid`, and returns the content of its last field.
 /// `is_in_sets` means that each sequence is wrapped in a SET.
@@ -92,8 +68,8 @@ ChainLink::ChainLink(const PemBlock& block) {
     return tls::inside(find_by_oid(outline.extensions, oid, false));
   };
   ByteReader dates(outline.validity);
-  const std::optional<std::int64_t> not_before = read_time(tls::next_element(dates));
-  const std::optional<std::int64_t> not_after = read_time(tls::next_element(dates));
+  const std::optional<std::int64_t> not_before = tls::unix_ms_of(tls::next_element(dates));
+  const std::optional<std::int64_t> not_after = tls::unix_ms_of(tls::next_element(dates));
   has_dates = not_before && not_after;
   const bool is_rsa = as_text(outline.key_oid).starts_with("\x2a\x86\x48\x86\xf7\x0d\x01\x01");
   certificate = {read_names(outline), not_before.value_or(0), not_after.value_or(0), is_rsa};

@@ -21,10 +21,11 @@ bool PemBlock::is_private_key() const {
 }
 
 Result<std::vector<PemBlock>> read_blocks(std::string_view bytes) {
-  const std::string whole = text_from_file(bytes);
+  const Result<std::string_view> saved = text_from_file(bytes);
+  if (!saved.ok()) return saved.error();
+  std::string_view text = saved.value();
   // A power cut can leave zero bytes in the place of a whole block, so that the other blocks look intact.
-  if (whole.find(std::string(kZeroRunMin, '\0')) != std::string::npos) return Error{kCutOffCode, kCutOff};
-  std::string_view text = whole;
+  if (text.find(std::string(kZeroRunMin, '\0')) != std::string::npos) return Error{kCutOffCode, kCutOff};
   std::vector<PemBlock> blocks;
   for (std::size_t begin = 0; (begin = text.find(kPemBegin)) != std::string_view::npos;) {
     text.remove_prefix(begin + kPemBegin.size());
@@ -59,10 +60,7 @@ void write_block(const PemBlock& block, std::string& out) {
 }
 
 PemBlock certificate_block(std::string_view der) {
-  std::vector<std::uint8_t> base64(base64_size(der.size()));
-  ByteWriter writer(base64);
-  base64_encode(writer, as_bytes(der));
-  return {"CERTIFICATE", std::string(as_text(base64)), {der.begin(), der.end()}};
+  return {"CERTIFICATE", base64_text(as_bytes(der)), {der.begin(), der.end()}};
 }
 
 }  // namespace shoal::certificates

@@ -134,16 +134,19 @@ std::int64_t hashing_microseconds(std::string_view hash) {
 }
 
 std::string read_htpasswd(std::string_view text, std::vector<AuthUser>& out) {
-  const std::string saved = text_from_file(text);
+  const Result<std::string_view> saved = text_from_file(text);
+  if (!saved.ok()) return saved.error().message;
   std::size_t number = 0;
   std::string first_fault;
   std::size_t faults = 0;
   std::set<std::string> names;
-  for (const std::string_view line : split(saved, '\n')) {
+  for (const std::string_view line : split(saved.value(), '\n')) {
     ++number;
     if (trimmed(line).empty() || trimmed(line).starts_with('#')) continue;
     const std::string wrong = read_user(trimmed(line), names, out);
-    if (!wrong.empty() && faults++ == 0) first_fault = "line " + std::to_string(number) + " " + wrong;
+    if (wrong.empty() || faults++ > 0) continue;
+    const std::string pasted = pasted_character_in(line);
+    first_fault = "line " + std::to_string(number) + " " + (pasted.empty() ? wrong : "has " + pasted);
   }
   return faults > 1 ? first_fault + " (" + std::to_string(faults) + " lines are wrong in all)" : first_fault;
 }

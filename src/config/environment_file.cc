@@ -4,7 +4,8 @@
 #include <utility>
 
 #include "base/ascii.h"
-#include "base/safe_text.h"
+#include "base/saved_text.h"
+#include "base/utf8.h"
 
 namespace shoal::config {
 namespace {
@@ -18,16 +19,9 @@ bool is_variable_name(std::string_view name) {
   return !name.empty() && !is_ascii_digit(name[0]) && std::all_of(name.begin(), name.end(), is_variable_letter);
 }
 
-bool is_valid_utf8(std::string_view text) {
-  while (!text.empty()) {
-    if (!take_character(text).is_utf8) return false;
-  }
-  return true;
-}
-
 std::string_view slip_of_name(std::string_view name) {
   if (name.starts_with("export ")) return "systemd ignores this line; remove the word `export`";
-  if (name.starts_with("\xef\xbb\xbf")) return "systemd ignores this line; save the file without a byte-order mark";
+  if (name.starts_with(kByteOrderMark)) return "systemd ignores this line; save the file without a byte-order mark";
   return "systemd ignores this line; write NAME=VALUE, with only letters, digits and _ in the name";
 }
 
@@ -80,7 +74,7 @@ class EnvironmentReader {
     std::string name(1, take());
     while (!is_at_line_end() && !is_at("=")) name += take();
     if (is_at_line_end()) {
-      if (!name.starts_with("\xef\xbb\xbf#")) note(slip_of_name({}));
+      if (!without_byte_order_mark(name).starts_with('#')) note(slip_of_name({}));
       return true;
     }
     take();
@@ -88,7 +82,7 @@ class EnvironmentReader {
     std::string value;
     for (skip(kInlineBlanks); is_at("'\""); skip(kInlineBlanks)) read_quoted(value);
     read_bare(value);
-    if (!is_valid_utf8(name) || !is_valid_utf8(value)) return false;
+    if (!is_utf8(name) || !is_utf8(value)) return false;
     if (is_variable_name(name)) {
       file_.variables[name] = {std::move(value), start_line_};
     } else {

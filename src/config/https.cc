@@ -84,8 +84,7 @@ std::string read_wildcard(std::string_view text, std::string& out) {
 }
 
 std::string read_dns_provider(std::string_view text, std::string& out) {
-  out = text;
-  std::transform(out.begin(), out.end(), out.begin(), ascii_lower);
+  out = lowered(text);
   if (out == "manual") return "needs a person at each renewal; use the provider \"exec\" with a script";
   const bool is_name = !text.empty() && is_plain_text(text, "-_");
   return is_name ? "" : "is not the code of a DNS provider, such as route53; `lego dnshelp` lists them";
@@ -110,7 +109,10 @@ std::string read_binding_key_id(std::string_view text, std::string& out) {
 
 std::string read_binding_hmac(std::string_view text, std::string& out) {
   std::vector<std::uint8_t> key(kCredentialSizeMax);
-  key.resize(base64_decode_key(text, key).value_or(0));
+  // Authorities show the key in either alphabet, with or without padding.
+  text = unquoted(text);
+  const std::optional<std::size_t> size = base64url_decode(trimmed(text, "="), key);
+  key.resize(size ? *size : base64_decode_key(text, key).value_or(0));
   if (key.empty()) return "is not Base64; copy the HMAC key as the authority shows it";
   out = base64url_text(key);
   return {};

@@ -15,11 +15,13 @@ constexpr std::size_t kVariableNameBytesMax = 128;
 /// A name shorter than this is one slip away from many words, as `bind` is from `bin`.
 constexpr std::size_t kDistinctNameSize = 5;
 
-/// Returns the name in lower case, without a byte order mark or `export` in front.
+/// Returns the name in lower case, without `export` in front, and without what is not ASCII, such as a byte order mark.
 std::string plain_name(std::string_view name) {
   constexpr std::string_view kExport = "export ";
-  name = trimmed(name);
-  return lowered(name.starts_with(kExport) ? trimmed(name.substr(kExport.size())) : name);
+  std::string ascii = lowered(name);
+  std::erase_if(ascii, [](char c) { return static_cast<unsigned char>(c) >= 0x80; });
+  name = trimmed(ascii);
+  return std::string(name.starts_with(kExport) ? trimmed(name.substr(kExport.size())) : name);
 }
 
 std::string_view after_first_word(std::string_view name) { return name.substr(name.find('_') + 1); }

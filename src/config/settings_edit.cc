@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/saved_text.h"
 #include "config/text.h"
 
 namespace shoal::config {
@@ -44,7 +45,7 @@ class TomlLayout {
     bool is_inline = false;
   };
 
-  explicit TomlLayout(std::string_view text) : text_(text), at_(text.starts_with("\xef\xbb\xbf") ? 3 : 0) {
+  explicit TomlLayout(std::string_view text) : text_(text), at_(text.size() - without_byte_order_mark(text).size()) {
     KeyPath table;
     for (skip_blanks(); at_ < text_.size(); skip_blanks()) {
       const std::size_t begin = at_;

@@ -1,7 +1,6 @@
 #include "config/text.h"
 
 #include <algorithm>
-#include <array>
 
 #include "base/ascii.h"
 #include "base/json.h"
@@ -62,63 +61,11 @@ bool parse_json_strings(std::string_view text, std::vector<std::string>& out) {
   return reader.at_end();
 }
 
-std::string_view trimmed(std::string_view text) {
-  // No-break spaces (U+00A0, U+202F), U+3000, and what has no width: U+200B, U+200E, U+200F, U+2060, U+FEFF.
-  static constexpr std::array<std::string_view, 14> kSpaces = {" ",
-                                                               "\t",
-                                                               "\r",
-                                                               "\n",
-                                                               "\v",
-                                                               "\f",
-                                                               "\xc2\xa0",
-                                                               "\xe2\x80\xaf",
-                                                               "\xe3\x80\x80",
-                                                               "\xe2\x80\x8b",
-                                                               "\xe2\x80\x8e",
-                                                               "\xe2\x80\x8f",
-                                                               "\xe2\x81\xa0",
-                                                               "\xef\xbb\xbf"};
-  const auto take_one = [&text] {
-    for (const std::string_view space : kSpaces) {
-      if (text.substr(0, space.size()) == space) {
-        text.remove_prefix(space.size());
-        return true;
-      }
-      if (text.size() >= space.size() && text.substr(text.size() - space.size()) == space) {
-        text.remove_suffix(space.size());
-        return true;
-      }
-    }
-    return false;
-  };
-  while (take_one()) {
-  }
-  return text;
-}
-
 std::string_view unquoted(std::string_view text) {
-  struct Pair {
-    std::string_view open, close;
-  };
-  constexpr std::array<Pair, 5> kPairs = {
-      {{"\"", "\""}, {"'", "'"}, {"`", "`"}, {"\xe2\x80\x9c", "\xe2\x80\x9d"}, {"\xe2\x80\x98", "\xe2\x80\x99"}}};
   text = trimmed(text);
-  for (const auto& [open, close] : kPairs) {
-    if (text.size() < open.size() + close.size() || text.substr(0, open.size()) != open ||
-        text.substr(text.size() - close.size()) != close) {
-      continue;
-    }
-    const std::string_view inside = text.substr(open.size(), text.size() - open.size() - close.size());
-    // `"a", "b"` begins and ends with one, and is two words.
-    return inside.find(open) == std::string_view::npos ? unquoted(inside) : text;
-  }
-  return text;
-}
-
-std::string lowered(std::string_view text) {
-  std::string out(text);
-  std::transform(out.begin(), out.end(), out.begin(), &ascii_lower);
-  return out;
+  if (text.size() < 2 || (text[0] != '"' && text[0] != '\'')) return text;
+  // `"a", "b"` begins and ends with one, and is two words.
+  return text.find(text[0], 1) == text.size() - 1 ? unquoted(text.substr(1, text.size() - 2)) : text;
 }
 
 std::vector<std::string_view> split(std::string_view text, char separator) {

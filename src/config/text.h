@@ -6,6 +6,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ascii.h"
+#include "base/words.h"
+
 namespace shoal::config {
 
 /// A JSON string, quotes included; also a valid TOML basic string. Control bytes and bytes that are not UTF-8 are
@@ -24,13 +27,8 @@ namespace shoal::config {
 /// Reads ["a", "b"]. False when it is not a JSON array of strings; then `out` may hold anything.
 [[nodiscard]] bool parse_json_strings(std::string_view text, std::vector<std::string>& out);
 
-/// Without white space at its ends, invisible characters of Unicode included: pages, chats and word processors leave
-/// them.
-[[nodiscard]] std::string_view trimmed(std::string_view text);
 /// Without a pair of quotation marks around it, and trimmed: `docker --env-file` and YAML lists pass them on.
 [[nodiscard]] std::string_view unquoted(std::string_view text);
-/// ASCII in small letters.
-[[nodiscard]] std::string lowered(std::string_view text);
 [[nodiscard]] std::vector<std::string_view> split(std::string_view text, char separator);
 [[nodiscard]] bool has_control_bytes(std::string_view text);
 

@@ -434,50 +434,16 @@ int line_of(std::string_view text, std::size_t position) {
 /// What the parser must not be shown; empty when there is nothing of it. `position` is where.
 std::string unfit(std::string_view text, std::size_t& position) {
   position = text.find('\0');
-  if (position != std::string_view::npos) return "a NUL byte; this is not a text file in UTF-8 or UTF-16";
+  if (position != std::string_view::npos) return "a NUL byte; this is not a text file in UTF-8";
   for (position = 0; position < text.size();) {
     const std::size_t size = utf8_size(text.substr(position));
     if (size == 0) return "a character in another encoding than UTF-8, such as Windows-1252; save the file as UTF-8";
     position += size;
   }
   // After some bytes U+FEFF leads toml++ 3.3.0 into undefined behaviour.
-  position = text.find("\xef\xbb\xbf");
+  position = text.find(kByteOrderMark);
   if (position != std::string_view::npos) return "the invisible character U+FEFF (a byte order mark); delete it";
   return exceeded_toml_limit(text, position);
-}
-
-/// With the marks and spaces that word processors, chats and web pages put in the place of TOML's own.
-std::string with_plain_marks(std::string_view text) {
-  struct Mark {
-    std::string_view pasted, plain;
-  };
-  constexpr std::array<Mark, 16> kMarks = {{{"```toml", ""},  // Around what was copied from Markdown.
-                                            {"```", ""},
-                                            {"\xe2\x80\x9c", "\""},  // Double quotation marks, U+201C to U+201E.
-                                            {"\xe2\x80\x9d", "\""},
-                                            {"\xe2\x80\x9e", "\""},
-                                            {"\xe2\x80\x98", "'"},  // Single ones, U+2018 and U+2019.
-                                            {"\xe2\x80\x99", "'"},
-                                            {"\xc2\xa0", " "},  // No-break spaces, U+00A0 and U+202F.
-                                            {"\xe2\x80\xaf", " "},
-                                            {"\xe2\x80\x83", " "},  // Wide ones, U+2003 and U+3000.
-                                            {"\xe3\x80\x80", " "},
-                                            {"\xe2\x80\x8b", ""},  // Without width, U+200B, U+200E, U+200F, U+2060.
-                                            {"\xe2\x80\x8e", ""},
-                                            {"\xe2\x80\x8f", ""},
-                                            {"\xe2\x81\xa0", ""},
-                                            {"\xe2\x80\xa8", "\n"}}};  // A line's end, U+2028.
-  std::string out;
-  out.reserve(text.size());
-  while (!text.empty()) {
-    const auto* mark = std::find_if(kMarks.begin(), kMarks.end(), [text](const Mark& one) {
-      return text.substr(0, one.pasted.size()) == one.pasted;
-    });
-    const bool found = mark != kMarks.end();
-    out += found ? mark->plain : text.substr(0, 1);
-    text.remove_prefix(found ? mark->pasted.size() : 1);
-  }
-  return out;
 }
 
 /// What is likely meant by a line that is no TOML. It does not repeat the value, which may be a key.
@@ -496,6 +462,8 @@ std::string syntax_advice(std::string_view text, const toml::parse_error& error)
       line.find("backend") != std::string_view::npos || fault.find("backend") != std::string_view::npos;
   if ((is_table_after_value || is_value_after_table) && names_backend)
     return "; options for one backend go in [haproxy.backend.NAME], and the default backend then in default_backend";
+  if (const std::string pasted = pasted_character_in(line); !pasted.empty()) return "; the line has " + pasted;
+  if (line.starts_with("```")) return "; delete this line, which belongs to Markdown";
   const std::size_t mark = line.find_first_of("=:\"'#[{");
   if (mark == std::string_view::npos || mark == 0) return {};
   if (line[mark] == ':') return "; in TOML it is written key = \"value\"";
@@ -517,7 +485,9 @@ void load_toml(std::string_view file_name, std::string_view bytes, std::vector<G
                             " bytes or more; a settings file has at most " + std::to_string(kFileBytesMax)});
     return;
   }
-  const std::string text = text_from_file(bytes);
+  const Result<std::string_view> saved = text_from_file(bytes);
+  if (!saved.ok()) return problems.push_back({name, {}, name + ": " + saved.error().message});
+  const std::string_view text = saved.value();
   std::size_t position = 0;
   if (const std::string wrong = unfit(text, position); !wrong.empty()) {
     const std::string place = name + ":" + std::to_string(line_of(text, position));
@@ -525,13 +495,6 @@ void load_toml(std::string_view file_name, std::string_view bytes, std::vector<G
     return;
   }
   toml::parse_result result = toml::parse(text, name);
-  if (!result) {
-    // With other quotation marks, other parts of the text are strings.
-    const std::string plain_text = with_plain_marks(text);
-    if (exceeded_toml_limit(plain_text, position).empty()) {
-      if (toml::parse_result plain = toml::parse(plain_text, name)) result = std::move(plain);
-    }
-  }
   if (!result) {
     const toml::parse_error& error = result.error();
     const std::string place = name + ":" + std::to_string(error.source().begin.line);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/base64.h"
+#include "base/saved_text.h"
 #include "config/limits.h"
 #include "config/placeholders.h"
 #include "config/runtime_socket.h"
@@ -373,11 +374,12 @@ std::string read_key(std::string_view text, std::vector<std::uint8_t>& out) {
   std::array<std::uint8_t, 1024> bytes{};
   text = unquoted(text);
   const auto size = base64_decode_key(text, bytes);
+  if (const std::string pasted = pasted_character_in(text); !pasted.empty()) return "has " + pasted;
   if (!size) return "is not base64; write one line as `shoal keygen` prints it";
   if (*size != 16 && *size != 24 && *size != 32) {
     const std::string what = "is base64 of " + std::to_string(*size) + " bytes; an AES key has 16, 24 or 32";
     std::array<std::uint8_t, 1024> inner{};
-    const auto inner_size = base64_decode_key(as_text(Bytes(bytes).first(*size)), inner);
+    const auto inner_size = base64_decode_key(trimmed(as_text(Bytes(bytes).first(*size))), inner);
     if (*size > 0 && (inner_size == 16U || inner_size == 32U))
       return what + "; it is encoded twice, as Kubernetes shows its secrets: decode it once";
     if (text.find_first_not_of("0123456789abcdefABCDEF") == std::string_view::npos && text.size() == 64)

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "base/json.h"
+#include "base/saved_text.h"
 #include "base/utf8.h"
 #include "config/duration.h"
 #include "config/member_rules.h"
@@ -28,20 +29,16 @@ std::string meant_choice(std::string_view unit, std::string_view word) {
   struct Other {
     std::string_view said, meant;
   };
-  constexpr std::array<Other, 14> kOthers = {{{"yes", "true"},
-                                              {"on", "true"},
-                                              {"1", "true"},
-                                              {"no", "false"},
-                                              {"off", "false"},
-                                              {"0", "false"},
-                                              {"no", "off"},
-                                              {"none", "off"},
-                                              {"false", "off"},  // YAML turns an unquoted `off` into false.
-                                              {"no", "never"},
-                                              {"false", "never"},
-                                              {"warning", "warn"},
-                                              {"err", "error"},
-                                              {"trace", "debug"}}};
+  // YAML and systemd write booleans in these ways. Without the last three, "none" would be taken for a path.
+  constexpr std::array<Other, 9> kOthers = {{{"yes", "true"},
+                                             {"on", "true"},
+                                             {"1", "true"},
+                                             {"no", "false"},
+                                             {"off", "false"},
+                                             {"0", "false"},
+                                             {"no", "off"},
+                                             {"none", "off"},
+                                             {"false", "off"}}};
   const auto choices = split(unit, '|');
   const auto is_choice = [&choices](std::string_view text) {
     return std::find(choices.begin(), choices.end(), text) != choices.end();
@@ -130,12 +127,60 @@ std::string tidy_duration(std::string_view word) {
   return duration ? duration_text(*duration) : std::string(word);
 }
 
+/// Returns an error message if a pasted character stands at an end of the word, or of a side of its NAME=VALUE. It
+/// would silently make another name or path. Inside a text, and as a closing quote, such a character may be meant.
+std::string check_ends(std::string_view word) {
+  const std::string_view name = take_until(word, '=');
+  for (std::string_view rest : {trimmed(name), trimmed(word)}) {
+    if (rest.empty()) continue;
+    Character c = take_character(rest);
+    if (const std::string pasted = pasted_character_in(c.bytes); !pasted.empty()) return "has " + pasted;
+    while (!rest.empty()) c = take_character(rest);
+    if (is_invisible(c)) return "has " + pasted_character_in(c.bytes);
+  }
+  return {};
+}
+
 /// Returns true if the value seems to rely on shell expansion, as in `~/file`, `$HOME/file`, `web-${HOSTNAME}` or
 /// `$(hostname)`.
 bool has_shell_expansion(std::string_view word) {
   const bool begins = word.size() > 1 && word[0] == '$' && word[1] >= 'A' && word[1] <= 'Z';
   return begins || word.substr(0, 2) == "~/" || word.find("${") != std::string_view::npos ||
          word.find("$(") != std::string_view::npos;
+}
+
+std::string tidy_by_type(const Setting& setting, Words& words) {
+  switch (setting.type) {
+    case Type::kCommand: return {};
+    case Type::kList: {
+      // A flag or an element of a TOML list is exactly one option, whatever its value contains.
+      if (setting.unit == kRouteOptionUnit) return {};
+      const Words said = std::exchange(words, {});
+      for (const std::string& word : said) {
+        if (std::string wrong = split_list(setting, word, words); !wrong.empty()) {
+          words = said;
+          return wrong;
+        }
+      }
+      return {};
+    }
+    case Type::kTags:
+      if (setting.holds_variables) return check_variables(words);
+      for (std::string& word : words) word = tidy_tag(word);
+      return {};
+    case Type::kServices: {
+      const Words said = std::exchange(words, {});
+      for (const std::string& word : said) {
+        for (std::string& service : services_from_text(word)) words.push_back(std::move(service));
+      }
+      return {};
+    }
+    case Type::kChoice: words[0] = meant_choice(setting.unit, unquoted(words[0])); return {};
+    case Type::kText: words[0] = tidy_text(setting, words[0]); return {};
+    case Type::kDuration: words[0] = tidy_duration(words[0]); return {};
+    case Type::kInteger: words[0] = whole_number(words[0]).value_or(std::string(unquoted(words[0]))); return {};
+  }
+  SHOAL_UNREACHABLE();
 }
 
 }  // namespace
@@ -197,37 +242,13 @@ std::string words_from_text(const Setting& setting, std::string_view text, Words
 }
 
 std::string tidy_words(const Setting& setting, Words& words) {
-  switch (setting.type) {
-    case Type::kCommand: return {};
-    case Type::kList: {
-      // A flag or an element of a TOML list is exactly one option, whatever its value contains.
-      if (setting.unit == kRouteOptionUnit) return {};
-      const Words said = std::exchange(words, {});
-      for (const std::string& word : said) {
-        if (std::string wrong = split_list(setting, word, words); !wrong.empty()) {
-          words = said;
-          return wrong;
-        }
-      }
-      return {};
-    }
-    case Type::kTags:
-      if (setting.holds_variables) return check_variables(words);
-      for (std::string& word : words) word = tidy_tag(word);
-      return {};
-    case Type::kServices: {
-      const Words said = std::exchange(words, {});
-      for (const std::string& word : said) {
-        for (std::string& service : services_from_text(word)) words.push_back(std::move(service));
-      }
-      return {};
-    }
-    case Type::kChoice: words[0] = meant_choice(setting.unit, unquoted(words[0])); return {};
-    case Type::kText: words[0] = tidy_text(setting, words[0]); return {};
-    case Type::kDuration: words[0] = tidy_duration(words[0]); return {};
-    case Type::kInteger: words[0] = whole_number(words[0]).value_or(std::string(unquoted(words[0]))); return {};
+  std::string wrong = tidy_by_type(setting, words);
+  const bool is_verbatim =
+      setting.type == Type::kCommand || setting.holds_variables || (setting.secret && setting.type == Type::kText);
+  for (const std::string& word : words) {
+    if (wrong.empty() && !is_verbatim) wrong = check_ends(word);
   }
-  SHOAL_UNREACHABLE();
+  return wrong;
 }
 
 std::vector<std::string_view> warnings_about_words(const Setting& setting, const Words& words) {

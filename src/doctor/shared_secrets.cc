@@ -38,7 +38,7 @@ admin::Finding shared_secret_finding(const VariableNames& names, std::string fix
 }  // namespace
 
 std::vector<admin::Finding> shared_secret_findings(std::string_view bytes) {
-  const config::EnvironmentFile file = config::parse_environment_file(text_from_file(bytes));
+  const config::EnvironmentFile file = config::parse_environment_file(without_byte_order_mark(bytes));
   VariableNames own;
   VariableNames foreign;
   for (const auto& [name, variable] : file.variables) {

@@ -11,7 +11,6 @@ namespace shoal::etcd {
 namespace {
 
 constexpr std::string_view kForm = "; write IP:PORT, such as 10.0.3.7:8080 or [fd00::7]:8080";
-constexpr std::string_view kSpace = " \t\r\n";
 constexpr std::uint16_t kWeightMost = 256;  // This is HAProxy's maximum weight.
 
 std::string in_words(std::string_view what) { return std::string(what) + std::string(kForm); }
@@ -23,7 +22,7 @@ std::string what_is_wrong(std::string_view text) {
   if (text.empty()) return in_words("is empty");
   if (std::any_of(text.begin(), text.end(), is_control)) return in_words("has a control character in it");
   if (text.find("://") != std::string_view::npos) return in_words("is a URL");
-  if (text.find_first_of(kSpace) != std::string_view::npos) return in_words("contains whitespace");
+  if (text.find_first_of(kWhiteSpace) != std::string_view::npos) return in_words("contains whitespace");
   const std::size_t colon = text.rfind(':');
   if (IpAddress::parse(text) || colon == std::string_view::npos) {
     const bool bare = text.front() != '[' && text.find(':') != std::string_view::npos;
@@ -190,8 +189,7 @@ bool is_backend_name(std::string_view text) {
 
 std::string read_backend_value(std::string_view text, BackendValue& out) {
   // Trim whitespace, because `echo ADDRESS | etcdctl put KEY` stores a trailing newline.
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  text = text.substr(0, text.find_last_not_of(kSpace) + 1);
+  text = trimmed(text);
   BackendValue value;
   std::string wrong = !text.empty() && text.front() == '{' ? read_json(text, value) : read_address(text, value.place);
   if (wrong.empty()) out = std::move(value);

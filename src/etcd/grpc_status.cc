@@ -6,33 +6,10 @@
 #include <utility>
 
 #include "base/safe_text.h"
+#include "route/percent.h"
 
 namespace shoal::etcd {
 namespace {
-
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
-/// Decodes %XX escapes. An invalid escape is left unchanged, as the gRPC specification requires.
-std::string percent_decoded(std::string_view text) {
-  std::string out;
-  out.reserve(text.size());
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const bool encoded =
-        text[i] == '%' && i + 2 < text.size() && hex_digit(text[i + 1]) >= 0 && hex_digit(text[i + 2]) >= 0;
-    if (encoded) {
-      out += static_cast<char>(hex_digit(text[i + 1]) * 16 + hex_digit(text[i + 2]));
-      i += 2;
-    } else {
-      out += text[i];
-    }
-  }
-  return out;
-}
 
 /// Maps an HTTP status to a gRPC code, as the gRPC specification prescribes for responses without `grpc-status`.
 Code from_http(int http_status) {
@@ -74,7 +51,7 @@ CallEnd grpc_end(std::string_view status, std::string_view message) {
   const Code code = grpc_code(status);
   if (code == Code::kOk) return {.code = code, .text = {}};
   if (message.empty()) return call_end(code, "gRPC status " + std::string(status) + " without a reason");
-  return call_end(code, percent_decoded(message));
+  return call_end(code, route::leniently_decoded(message));
 }
 
 CallEnd by_etcd_text(CallEnd end) {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/ascii.h"
 #include "etcd/messages.h"
 #include "etcd/retry.h"
 
@@ -190,7 +191,7 @@ void Registration::Impl::judge(const KeyValue* found) {
 
 void Registration::Impl::give_way() {
   key = options.key + "-";
-  for (int i = 0; i < 5; ++i) key += "0123456789abcdef"[rng.below(std::uint64_t{16})];
+  for (int i = 0; i < 5; ++i) key += kHexDigits[rng.below(std::uint64_t{16})];
   calls.cancel(std::exchange(watch, 0));
   look_request = encode(RangeRequest{.key = key});
   remark = options.key + " belongs to another running task; this one uses " + key + ": give each its own node.name";

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "base/ascii.h"
 #include "base/hash.h"
 #include "config/auth.h"
 #include "haproxy/advice/retry_guard.h"
@@ -95,7 +96,7 @@ bool is_identity_header(const std::string& name) {
 std::string identity_pattern(const config::AuthServer& server) {
   std::string out;
   for (const std::string& header : server.headers) {
-    const std::string name = route::in_lower_case(header);
+    const std::string name = lowered(header);
     if (!is_identity_header(name)) continue;
     out.append(out.empty() ? "" : "|");
     for (const char c : name) out.append(c == '-' || c == '_' || c == '.' ? "[^a-z0-9]" : std::string(1, c));

@@ -35,11 +35,6 @@ int status_number(std::string_view digits) {
   return status;
 }
 
-std::string_view without_outer_space(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(kWhiteSpace), text.size()));
-  return text.substr(0, text.find_last_not_of(kWhiteSpace) + 1);
-}
-
 std::string check_redirect_target(std::string_view target) {
   if (const std::string_view placeholder = foreign_placeholder_in(target); !placeholder.empty()) {
     return "has the placeholder " + std::string(placeholder) +
@@ -85,7 +80,7 @@ std::string take_content_type(std::string_view& text) {
   std::string type(take_word(rest));
   const std::size_t slash = type.find('/');
   if (slash == std::string::npos || slash + 1 == type.size() ||
-      !is_listed(in_lower_case(type.substr(0, slash)), "application audio font image model text video")) {
+      !is_listed(lowered(type.substr(0, slash)), "application audio font image model text video")) {
     return {};
   }
   for (std::string_view more; type.ends_with(';') && !(more = take_word(rest)).empty();) type.append(" ").append(more);
@@ -99,7 +94,7 @@ bool looks_like_json(std::string_view body) {
 }
 
 bool is_json_type(std::string_view type) {
-  const std::string name = in_lower_case(type.substr(0, type.find(';')));
+  const std::string name = lowered(type.substr(0, type.find(';')));
   return name == "application/json" || name.ends_with("+json");
 }
 
@@ -134,7 +129,7 @@ std::string read_response(std::string_view written, Answer& out, std::string& va
     return "does not begin with a status; write it as 200 text/plain ok";
   if (!is_listed(status, kResponseStatuses)) return "has a status that is not one of " + std::string(kResponseStatuses);
   const std::string type = take_content_type(text);
-  const std::string body(without_outer_space(text));
+  const std::string body(trimmed(text));
   out.status = status_number(status);
   if (out.status == kNoContent && !body.empty()) return "has a body, which the status 204 forbids; write 200";
   out.type = !type.empty() || body.empty() ? type
@@ -200,7 +195,7 @@ std::map<std::string, std::string> headers_of_answer(const Answer& answer, const
   for (const std::string& change : options.values_of(kResponseHeader)) {
     const bool adds = change.starts_with('+');
     std::string_view value = std::string_view(change).substr(adds ? 1 : 0);
-    std::string& known = out[in_lower_case(take_until(value, ':'))];
+    std::string& known = out[lowered(take_until(value, ':'))];
     if (!adds) known.clear();
     known.append(known.empty() ? "" : ", ").append(value);
   }

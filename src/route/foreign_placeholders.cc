@@ -37,7 +37,7 @@ std::size_t leading_name_size(std::string_view text, std::string_view marks) {
 }
 
 const Substitute* substitute_for(std::string_view placeholder) {
-  const std::string name = in_lower_case(placeholder);
+  const std::string name = lowered(placeholder);
   for (const Substitute& row : kSubstitutes) {
     for (std::string_view parts = name, part; !(part = take_word(parts, "{}[]()$%>._,-")).empty();) {
       for (std::string_view words = row.words; !words.empty();) {
@@ -60,7 +60,7 @@ std::size_t placeholder_size(std::string_view text) {
   // A price or a password's hash has dollar signs too, so the name must look like one of nginx's.
   const std::string_view name = text.substr(1, leading_name_size(text.substr(1), "_"));
   const bool is_variable =
-      name == in_lower_case(name) && (name.find('_') != std::string_view::npos || substitute_for(name) != nullptr);
+      name == lowered(name) && (name.find('_') != std::string_view::npos || substitute_for(name) != nullptr);
   return is_variable ? name.size() + 1 : 0;
 }
 

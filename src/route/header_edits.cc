@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/base64.h"
 #include "base/words.h"
 #include "route/route.h"
@@ -34,7 +35,7 @@ std::string header_edits(const Values& changes, bool is_request) {
   for (std::string_view change : changes) {
     const bool adds = change.starts_with('+');
     change.remove_prefix(adds ? 1 : 0);
-    const std::string name = in_lower_case(take_until(change, ':'));
+    const std::string name = lowered(take_until(change, ':'));
     // The script also removes the other spellings of such a name, and keeps the URL in step with the host.
     if (is_request && (name == "host" || name.find('_') != std::string::npos)) return {};
     if (!adds) {

@@ -12,6 +12,7 @@
 #include "base/duration.h"
 #include "base/endpoint.h"
 #include "base/utf8.h"
+#include "base/words.h"
 #include "route/percent.h"
 #include "route/route.h"
 
@@ -28,12 +29,9 @@ bool is_among(std::string_view word, std::initializer_list<std::string_view> wor
   return std::find(words.begin(), words.end(), word) != words.end();
 }
 
-bool means_off(std::string_view text) { return is_among(in_lower_case(text), {kOff, "false", "no", "none"}); }
+bool means_off(std::string_view text) { return is_among(lowered(text), {kOff, "false", "no", "none"}); }
 
-std::string_view without_spaces(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  return text.substr(0, text.find_last_not_of(' ') + 1);
-}
+std::string_view without_spaces(std::string_view text) { return trimmed(text, " "); }
 
 struct Header {
   std::string_view name;
@@ -49,7 +47,7 @@ std::string parse_header(std::string_view text, Header& out) {
 
 /// Returns true if a change of this header would corrupt the message, or mislead the proxy's own rules.
 bool is_reserved_header(std::string_view name) {
-  const std::string lower = in_lower_case(name);
+  const std::string lower = lowered(name);
   return lower.starts_with("shoal-") || is_among(lower, {"connection", "content-length", "keep-alive", "te", "trailer",
                                                          "transfer-encoding", "upgrade", "proxy-connection"});
 }
@@ -75,7 +73,7 @@ bool is_header_name(std::string_view text) {
 }
 
 std::string parse_boolean(std::string_view text, std::string& value) {
-  const bool is_true = is_among(in_lower_case(text), {"true", "yes", "on", "1"});
+  const bool is_true = is_among(lowered(text), {"true", "yes", "on", "1"});
   if (!is_true && !means_off(text) && text != "0") return "is neither true nor false";
   value = is_true ? "true" : kOff;
   return {};
@@ -87,7 +85,7 @@ std::string parse_stripped_path(std::string_view text, std::string& value) {
 }
 
 std::string parse_match(std::string_view text, std::string& value) {
-  value = in_lower_case(text) == "prefix" ? std::string(kOff) : in_lower_case(text);
+  value = lowered(text) == "prefix" ? std::string(kOff) : lowered(text);
   return is_among(value, {"exact", kOff}) ? "" : "is neither exact nor prefix";
 }
 
@@ -95,7 +93,7 @@ std::string parse_header_condition(std::string_view text, std::string& value) {
   Header header;
   if (std::string wrong = parse_header(text, header); !wrong.empty()) return wrong;
   if (header.value.empty()) return "has no value to compare; write it as X-Canary: yes";
-  value = in_lower_case(header.name).append(":").append(header.value);
+  value = lowered(header.name).append(":").append(header.value);
   return {};
 }
 
@@ -105,7 +103,7 @@ std::string parse_header_change(std::string_view text, std::string& value) {
   if (std::string wrong = parse_header(text.substr(adds ? 1 : 0), header); !wrong.empty()) return wrong;
   if (is_reserved_header(header.name)) return "changes " + std::string(header.name) + ", which only HAProxy may set";
   if (adds && header.value.empty()) return "adds an empty header; to remove the header, leave out the +";
-  if (in_lower_case(header.name) == "host" &&
+  if (lowered(header.name) == "host" &&
       (adds || header.value.empty() || header.value.find_first_of(" /@") != std::string_view::npos)) {
     return "leaves the request without a valid host; write it as Host: app.internal";
   }
@@ -149,10 +147,10 @@ std::optional<std::uint64_t> bytes_of(std::string_view text) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc()) return std::nullopt;
-  const std::string unit = in_lower_case(without_spaces(text.substr(static_cast<std::size_t>(end - text.data()))));
+  const std::string unit = lowered(without_spaces(text.substr(static_cast<std::size_t>(end - text.data()))));
   std::size_t shift = 0;
   if (!is_among(unit, {"", "b"})) {
-    const std::size_t index = in_lower_case(kSizeUnits).find(unit[0]);
+    const std::size_t index = lowered(kSizeUnits).find(unit[0]);
     if (index == std::string::npos || !is_among(unit.substr(1), {"", "b", "i", "ib"})) return std::nullopt;
     shift = 10 * (index + 1);
   }
@@ -175,7 +173,7 @@ std::string parse_size(std::string_view text, std::string& value) {
 
 std::string parse_auth_name(std::string_view text, std::string& value) {
   value = text;
-  if (text != kOff && (means_off(text) || in_lower_case(text) == "true")) {
+  if (text != kOff && (means_off(text) || lowered(text) == "true")) {
     return "is not a name from the proxy's setting proxy.auth; write such a name, or auth=off for no authentication";
   }
   const auto is_allowed = [](char c) { return is_ascii_letter(c) || is_ascii_digit(c) || c == '-' || c == '_'; };

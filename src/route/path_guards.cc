@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/hash.h"
 #include "base/words.h"
 #include "route/percent.h"
@@ -38,7 +39,7 @@ bool is_odd_route(std::string_view route) {
 std::string canonical_path(std::string_view path) {
   std::string text(path);
   for (int round = 0; round < kDecodingRounds; ++round) text = leniently_decoded(text);
-  text = in_lower_case(text.substr(0, text.find_first_of(std::string_view("?#\0", 3))));
+  text = lowered(text.substr(0, text.find_first_of(std::string_view("?#\0", 3))));
   std::string out;
   for (std::string_view rest = text; !rest.empty();) {
     const std::string_view segment = essence_of_segment(take_word(rest, "/\\"));

@@ -23,14 +23,13 @@ std::optional<char> leading_escape(std::string_view text) {
 }  // namespace
 
 std::string percent_encoded(std::string_view text, std::string_view plain_marks) {
-  constexpr std::string_view kHexDigits = "0123456789ABCDEF";
   std::string out;
   for (const char c : text) {
     const std::size_t byte = static_cast<unsigned char>(c);
     if (is_ascii_letter(c) || is_ascii_digit(c) || plain_marks.find(c) != std::string_view::npos) {
       out += c;
     } else {
-      out += {'%', kHexDigits[byte / 16], kHexDigits[byte % 16]};
+      out += {'%', kCapitalHexDigits[byte / 16], kCapitalHexDigits[byte % 16]};
     }
   }
   return out;

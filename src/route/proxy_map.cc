@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/endpoint.h"
 #include "base/hash.h"
 #include "base/words.h"
@@ -30,17 +31,16 @@ std::string key_in_map(std::string_view route) {
 /// Returns the prefixes of hex digits that the range's addresses begin with. If the range ends within a digit, each
 /// possible value of that digit gives one prefix.
 std::vector<std::string> hex_prefixes(const Cidr& range) {
-  constexpr std::string_view kHexDigits = "0123456789ABCDEF";
   const Bytes raw = range.addr.raw();
   const auto digit_at = [raw](std::size_t i) -> std::size_t { return i % 2 == 0 ? raw[i / 2] / 16 : raw[i / 2] % 16; };
   std::string whole;
-  while (whole.size() < range.bits / kBitsPerDigit) whole += kHexDigits[digit_at(whole.size())];
+  while (whole.size() < range.bits / kBitsPerDigit) whole += kCapitalHexDigits[digit_at(whole.size())];
   if (range.bits % kBitsPerDigit == 0) return {whole};
   const std::size_t choices = std::size_t{1} << (kBitsPerDigit - range.bits % kBitsPerDigit);
   const std::size_t first = digit_at(whole.size()) / choices * choices;
   std::vector<std::string> out;
   out.reserve(choices);
-  for (std::size_t digit = first; digit < first + choices; ++digit) out.push_back(whole + kHexDigits[digit]);
+  for (std::size_t digit = first; digit < first + choices; ++digit) out.push_back(whole + kCapitalHexDigits[digit]);
   return out;
 }
 

@@ -33,7 +33,7 @@ bool is_ascii(std::string_view text) {
 
 std::string_view without_scheme(std::string_view text) {
   for (const std::string_view scheme : {"http://", "https://"}) {
-    if (in_lower_case(text.substr(0, scheme.size())) == scheme) return text.substr(scheme.size());
+    if (lowered(text.substr(0, scheme.size())) == scheme) return text.substr(scheme.size());
   }
   return text;
 }
@@ -91,12 +91,6 @@ std::string parse_route_host(std::string_view text, std::string& out) {
 
 }  // namespace
 
-std::string in_lower_case(std::string_view text) {
-  std::string out(text);
-  std::transform(out.begin(), out.end(), out.begin(), ascii_lower);
-  return out;
-}
-
 std::size_t Declaration::announced_size() const {
   // The options are sent in a protobuf field of their own, whose tag and length take this many bytes.
   constexpr std::size_t kFieldHeaderSize = 4;
@@ -117,7 +111,7 @@ std::string parse_host(std::string_view text, std::string& out) {
         !label.empty() && label.size() <= kLabelSizeMax && is_alphanumeric_or(label[0], "") && has_only(label, "-_");
   }
   if (!is_valid) return "has no valid host name; write labels of letters, digits and -, as in app.example.com";
-  out = in_lower_case(text);
+  out = lowered(text);
   return {};
 }
 
@@ -221,10 +215,8 @@ std::string backend_name_of(std::string_view route) {
   const bool is_lossless = name.size() <= kBackendSizeMax && has_only(name, "_.-/");
   for (char& c : name) c = c == '/' ? ':' : is_alphanumeric_or(c, "_.-") ? c : '_';
   if (is_lossless) return name;
-  std::array<char, 16> digits{};
-  std::to_chars(digits.data(), digits.data() + digits.size(), hash64(as_bytes(route)) | std::uint64_t{1} << 63, 16);
   name.resize(std::min(name.size(), kBackendSizeMax - kHashDigits - 2));
-  return name.append("::").append(digits.data() + digits.size() - kHashDigits, kHashDigits);
+  return name.append("::").append(hex_text(hash64(as_bytes(route)), kHashDigits));
 }
 
 Target target_for(std::string_view route, std::string_view backend, const Options& options) {
@@ -242,7 +234,7 @@ std::vector<std::string> routes_matching(std::string_view url) {
   url = without_scheme(url);
   url = url.substr(0, url.find_first_of("?#"));
   const std::string_view authority = url.substr(0, url.find('/'));
-  const std::string host = in_lower_case(without_final(authority.substr(0, authority.find(':')), '.'));
+  const std::string host = lowered(without_final(authority.substr(0, authority.find(':')), '.'));
   const std::string_view whole_path = url.substr(authority.size(), kRouteSizeMax + 1);
   std::vector<std::string> out;
   for (const std::string& name : hosts_covering(host)) {

@@ -67,8 +67,6 @@ struct Declaration {
   friend bool operator==(const Declaration&, const Declaration&) = default;
 };
 
-[[nodiscard]] std::string in_lower_case(std::string_view text);
-
 /// Parses a host name or a wildcard such as "*.example.com". `out` is in lower case and has no trailing dot.
 [[nodiscard]] std::string parse_host(std::string_view text, std::string& out);
 /// Parses a route into `out`, dropping any scheme. Only an exact route keeps a trailing slash.

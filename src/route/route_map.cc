@@ -123,7 +123,9 @@ std::string map_file_text(const MapEntries& entries, const RouteTable& table, co
 }
 
 Result<MapFile> parse_map_file(std::string_view bytes) {
-  const std::string text = text_from_file(bytes);
+  const Result<std::string_view> saved = text_from_file(bytes);
+  if (!saved.ok()) return saved.error();
+  const std::string_view text = saved.value();
   const bool has_zeros = text.find('\0') != std::string::npos;
   const bool is_preamble = map_preamble(kFormat).starts_with(text) || map_preamble(kProtectedFormat).starts_with(text);
   const bool is_cut_preamble = is_preamble && !text.empty() && !text.ends_with(kAdvice);

@@ -5,23 +5,14 @@
 
 #include "base/ascii.h"
 #include "base/endpoint.h"
+#include "route/percent.h"
 
 namespace shoal::route {
 namespace {
 
 /// Escapes spaces, control characters and bytes above 127, as a browser does.
 std::string escaped_for_request(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte > ' ' && byte < 0x7f) {
-      out += c;
-    } else {
-      out += {'%', kDigits[byte / 16], kDigits[byte % 16]};
-    }
-  }
-  return out;
+  return percent_encoded(text, R"(!"#$%&'()*+,-./:;<=>?@[\]^_`{|}~)");
 }
 
 bool is_ipv6_host(std::string_view text) {
@@ -40,7 +31,7 @@ std::string read_authority(std::string_view text, Url& out) {
     }
     text = text.substr(0, colon);
   }
-  for (const char c : text.substr(0, text.find_last_not_of('.') + 1)) out.host += ascii_lower(c);
+  out.host = lowered(text.substr(0, text.find_last_not_of('.') + 1));
   if (is_ipv6_host(out.host)) {
     if (!out.host.starts_with('[')) out.host = "[" + out.host + "]";
     return {};
@@ -62,7 +53,7 @@ std::string parse_url(std::string_view text, Url& out) {
   out = {};
   text = text.substr(0, text.find('#'));
   if (const std::size_t end = text.find("://"); end < text.find_first_of("/?")) {
-    for (const char c : text.substr(0, end)) out.scheme += ascii_lower(c);
+    out.scheme = lowered(text.substr(0, end));
     if (out.scheme == "ws" || out.scheme == "wss") out.scheme = out.scheme == "ws" ? "http" : "https";
     if (out.scheme != "http" && out.scheme != "https") return "has an unknown scheme; write http, https, ws or wss";
     text.remove_prefix(end + 3);

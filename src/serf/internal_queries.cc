@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "base/ascii.h"
 #include "base/base64.h"
 #include "serf/node.h"
 
@@ -168,7 +169,7 @@ NodeName Node::fresh_name(std::string_view old) {
   NodeName name(old.substr(0, std::min(old.size(), swim::kNameBytesMax - kTail)));
   std::array<char, kTail> tail;
   tail[0] = '-';
-  for (std::size_t i = 1; i < kTail; ++i) tail[i] = "0123456789abcdef"[rng_.below(std::uint64_t{16})];
+  for (std::size_t i = 1; i < kTail; ++i) tail[i] = kHexDigits[rng_.below(std::uint64_t{16})];
   SHOAL_ASSERT(name.append({tail.data(), tail.size()}));
   return name;
 }

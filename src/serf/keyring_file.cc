@@ -4,154 +4,69 @@
 #include <array>
 
 #include "base/base64.h"
+#include "base/json.h"
 #include "base/saved_text.h"
+#include "base/words.h"
 
 namespace shoal::serf {
 
 namespace {
 
 constexpr std::size_t kKeyWordMax = 256;  // Far more than a key has: a longer word is no key, whatever is in it.
+constexpr const char* kShape = R"(write a JSON list of keys, as in ["KEY", "KEY"], or one key on each line)";
 
-/// Reads the one shape that a keyring file has, and says where it ends to be that.
-class Parser {
- public:
-  Parser(std::string_view path, std::string_view text) : path_(path), text_(text) {}
+/// Returns what is wrong with the key, or "".
+std::string add_key(std::string_view word, KeyList& keys) {
+  std::array<std::uint8_t, kKeyWordMax> raw{};
+  const auto size = base64_decode_key(word, raw);
+  if (!size) return "is not base64; use a key from `shoal keygen`, and " + std::string(kShape);
+  if (!wire::AeadKey::size_ok(*size)) return "has " + std::to_string(*size) + " bytes; a key has 16, 24 or 32";
+  Key found;
+  SHOAL_ASSERT(found.assign(Bytes(raw).first(*size)));
+  if (std::find(keys.begin(), keys.end(), found) != keys.end()) return {};
+  if (keys.full()) return "is one more than " + std::to_string(kKeyringKeysMax) + " keys; remove unused keys";
+  keys.push_back(found);
+  return {};
+}
 
-  [[nodiscard]] Error too_large() const {
-    return error(0, "is larger than " + std::to_string(kKeyringFileBytesMax) + " bytes",
-                 "check that the path names a keyring file");
+/// Returns what is wrong with the text, or "".
+std::string read_keys(std::string_view text, KeyList& keys) {
+  if (const std::string pasted = pasted_character_in(text); !pasted.empty()) return "it has " + pasted;
+  std::string fault;
+  std::size_t number = 0;
+  const auto add = [&](std::string_view word) {
+    ++number;
+    const std::string wrong = fault.empty() ? add_key(word, keys) : "";
+    if (!wrong.empty()) fault = "key number " + std::to_string(number) + " " + wrong;
+  };
+  if (text.starts_with('[')) {
+    std::string word;
+    word.reserve(kKeyWordMax);  // Growing would leave a part of a key in freed memory.
+    JsonReader reader(text);
+    reader.array([&] {
+      if (reader.text(word)) add(trimmed(word));  // serf, too, ignores the line end of a key that came from a file.
+      wire::wipe({reinterpret_cast<std::uint8_t*>(word.data()), word.size()});
+    });
+    if (fault.empty() && !reader.at_end()) return "it is cut off, or is not JSON; " + std::string(kShape);
+  } else {
+    while (!text.empty()) add(take_word(text));
   }
-
-  Result<KeyList> parse() {
-    skip_space();
-    const bool is_empty = at_ == text_.size();
-    if (is_empty || text_[at_] == '{') return error(at_, is_empty ? "there is no key" : "expected '['", kShape);
-    const bool is_list = take('[');
-    if (is_list && take(']')) return error(at_ - 1, "the list has no key", "add at least one key from `shoal keygen`");
-    do {
-      if (auto problem = key()) return *problem;
-    } while (another(is_list));
-    if (is_list && !take(']')) return error(at_, "expected ',' or ']' after a key", kShape);
-    skip_space();
-    if (at_ != text_.size()) return error(at_, "unexpected text after the list", "remove everything after ']'");
-    return keys_;
-  }
-
- private:
-  static constexpr const char* kShape = R"(the file has to be a JSON list of keys in base64: ["...", "..."])";
-
-  void skip_space() {
-    while (at_ < text_.size() &&
-           (text_[at_] == ' ' || text_[at_] == '\t' || text_[at_] == '\n' || text_[at_] == '\r')) {
-      ++at_;
-    }
-  }
-  bool take(char c) {
-    skip_space();
-    if (at_ == text_.size() || text_[at_] != c) return false;
-    ++at_;
-    return true;
-  }
-
-  /// A comma behind the last key of a list is none too many; keys without a list stand one in a line.
-  bool another(bool is_list) {
-    const bool comma = take(',');
-    skip_space();
-    return is_list ? comma && (at_ == text_.size() || text_[at_] != ']') : at_ < text_.size();
-  }
-
-  [[nodiscard]] Error error(std::size_t at, const std::string& what, std::string_view fix) const {
-    std::size_t line = 1;
-    std::size_t column = 1;
-    for (const char c : text_.substr(0, at)) {
-      column = c == '\n' ? 1 : column + 1;
-      line += c == '\n' ? 1 : 0;
-    }
-    return {0, "keyring file " + std::string(path_) + " line " + std::to_string(line) + " column " +
-                   std::to_string(column) + ": " + what + "; " + std::string(fix)};
-  }
-
-  std::optional<Error> key() {
-    skip_space();
-    const std::size_t start = at_;
-    FixedString<kKeyWordMax> word;
-    const char quote = at_ < text_.size() ? text_[at_] : '\0';
-    auto problem = quote == '"' || quote == '\'' ? rest_of_string(start, quote, word) : bare_word(word);
-    if (problem) return problem;
-
-    std::array<std::uint8_t, kKeyWordMax> raw{};
-    const auto size = base64_decode_key(word, raw);
-    if (!size) return error(start, "the key is not base64", "use a key from `shoal keygen`");
-    if (!wire::AeadKey::size_ok(*size)) {
-      return error(start, "the key has " + std::to_string(*size) + " bytes", "a key has 16, 24 or 32 bytes");
-    }
-    Key found;
-    SHOAL_ASSERT(found.assign(Bytes(raw).first(*size)));
-    for (const Key& known : keys_) {
-      if (known == found) return std::nullopt;
-    }
-    if (keys_.full()) {
-      return error(start, "more than " + std::to_string(kKeyringKeysMax) + " keys", "remove unused keys");
-    }
-    keys_.push_back(found);
-    return std::nullopt;
-  }
-
-  // Of JSON's escapes only those that a key could have been written with mean something.
-  std::optional<Error> rest_of_string(std::size_t start, char quote, FixedString<kKeyWordMax>& word) {
-    for (++at_; at_ < text_.size();) {
-      char c = text_[at_++];
-      if (c == quote) return std::nullopt;
-      if (c == '\\' && !escape(c))
-        return error(at_ - 1, "unsupported escape sequence", "write the key in plain base64");
-      if (!word.append({&c, 1})) return error(start, "the key is too long", "a key has 16, 24 or 32 bytes");
-    }
-    return error(start, "the key's closing quote is missing", kShape);
-  }
-
-  // Without quotes, as `shoal keygen >FILE` and a shell that ate them leave it.
-  std::optional<Error> bare_word(FixedString<kKeyWordMax>& word) {
-    const std::size_t size = std::min(text_.find_first_of(" \t\r\n,]\"", at_), text_.size()) - at_;
-    if (size == 0) return error(at_, "expected a key", kShape);
-    if (!word.append(text_.substr(at_, size))) return error(at_, "the key is too long", "a key has 16, 24 or 32 bytes");
-    at_ += size;
-    return std::nullopt;
-  }
-
-  // `\/`, `\u00XX`, and the line end of a key that came from a file.
-  bool escape(char& c) {
-    const std::string_view rest = text_.substr(at_);
-    if (const char next = rest.empty() ? '\0' : rest[0]; next == '/' || next == 'n' || next == 'r') {
-      c = next == '/' ? '/' : '\n';
-      ++at_;
-      return true;
-    }
-    if (rest.size() < 5 || rest.substr(0, 3) != "u00") return false;
-    unsigned value = 0;
-    for (const char digit : rest.substr(3, 2)) {
-      const char lower = static_cast<char>(digit | ' ');
-      const bool is_digit = digit >= '0' && digit <= '9';
-      if (!is_digit && (lower < 'a' || lower > 'f')) return false;
-      value = value * 16 + static_cast<unsigned>(is_digit ? digit - '0' : lower - 'a' + 10);
-    }
-    c = static_cast<char>(value);
-    at_ += 5;
-    return true;
-  }
-
-  std::string_view path_;
-  std::string_view text_;
-  std::size_t at_ = 0;
-  KeyList keys_;
-};
+  return number == 0 ? "there is no key; add one from `shoal keygen`" : fault;
+}
 
 }  // namespace
 
-Result<KeyList> parse_keyring_file(std::string_view path, std::string_view text) {
-  if (text.size() > kKeyringFileBytesMax) return Parser(path, text).too_large();
-  std::string plain = text_from_file(text);
-  Result<KeyList> keys = Parser(path, plain).parse();
-  wire::wipe({reinterpret_cast<std::uint8_t*>(plain.data()), plain.size()});
+Result<KeyList> parse_keyring_file(std::string_view path, std::string_view bytes) {
+  const std::string name = "keyring file " + std::string(path);
+  if (bytes.size() > kKeyringFileBytesMax) {
+    return Error{0, name + " is larger than " + std::to_string(kKeyringFileBytesMax) +
+                        " bytes; check that the path names a keyring file"};
+  }
+  const Result<std::string_view> text = text_from_file(bytes);
+  if (!text.ok()) return Error{0, name + " " + text.error().message};
+  KeyList keys;
+  const std::string wrong = read_keys(trimmed(text.value()), keys);
+  if (!wrong.empty()) return Error{0, name + ": " + wrong};
   return keys;
 }
 

@@ -25,10 +25,9 @@ inline constexpr std::size_t kKeyringFileBytesMax = std::size_t{64} << 10;
 using Key = FixedBytes<kKeyBytesMax>;
 using KeyList = InlineVector<Key, kKeyringKeysMax>;
 
-/// At least one key, the primary one first; a key that stands there twice counts once. Taken besides: a byte-order
-/// mark, UTF-16, and keys without the list or their quotes, one in a line, as `shoal keygen >FILE` leaves them. The
-/// error names `path`, the line and the column, and what to do.
-[[nodiscard]] Result<KeyList> parse_keyring_file(std::string_view path, std::string_view text);
+/// At least one key, the primary one first; a key that stands there twice counts once. The file may also have
+/// one key on each line, as `shoal keygen >FILE` leaves it. The error names `path`, the key's number, and what to do.
+[[nodiscard]] Result<KeyList> parse_keyring_file(std::string_view path, std::string_view bytes);
 
 /// The most that format_keyring_file writes.
 inline constexpr std::size_t kKeyringTextMax = 4 + kKeyringKeysMax * (44 + 6);

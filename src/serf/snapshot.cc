@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "base/saved_text.h"
+
 namespace shoal::serf {
 
 namespace {
@@ -32,7 +34,7 @@ void SnapshotReplay::on_bytes(Bytes chunk) {
   size_bytes_ += chunk.size();
   std::string_view text = as_text(chunk);
   while (!text.empty()) {
-    // Zeros are what a crash leaves behind a file's end, and every other byte of UTF-16.
+    // Zeros are what a crash leaves behind a file's end.
     const std::size_t end = text.find_first_of(std::string_view("\n\0", 2));
     if (!skipping_ && !line_.append(text.substr(0, end))) skipping_ = true;
     if (end == std::string_view::npos) return;
@@ -55,9 +57,7 @@ void SnapshotReplay::on_bytes(Bytes chunk) {
 /// Without what an editor put there: a byte-order mark in front, a carriage return behind.
 std::string_view SnapshotReplay::plain(std::string_view line) {
   const std::size_t size = line.size();
-  for (const std::string_view mark : {"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"}) {
-    if (line.substr(0, mark.size()) == mark) line.remove_prefix(mark.size());
-  }
+  line = without_byte_order_mark(line);
   if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
   if (line.size() != size) saved_anew_ = true;
   return line;

@@ -100,7 +100,7 @@ class SnapshotReplay {
   bool left_ = false;
   FixedString<kLineMax> line_;  // Its beginning, when it came in pieces.
   bool skipping_ = false;       // In a line that is too long.
-  bool saved_anew_ = false;     // UTF-16, byte-order marks, CR LF, or zeros.
+  bool saved_anew_ = false;     // A byte-order mark, CR LF, or zeros.
   std::uint64_t size_bytes_ = 0;
   std::uint64_t lines_bad_ = 0;
   std::uint64_t lines_long_ = 0;

@@ -49,8 +49,7 @@ PortHint hint_about(std::uint16_t port, std::string_view words) {
     const std::string_view word = take_word(words, std::string_view(" \0", 2));
     if (word.starts_with("PORT=") && word.substr(5) == number) return PortHint::kInPort;
     if (mentions_number(word, number)) {
-      std::string text = std::string(word.starts_with('-') ? "" : flag).append(word);
-      std::transform(text.begin(), text.end(), text.begin(), &ascii_lower);
+      const std::string text = lowered(std::string(word.starts_with('-') ? "" : flag).append(word));
       const bool debugs = mentions_any(text, {"--inspect", "jdwp", "jmx", "debug-port", "debug_port", "debugging"});
       const bool is_aside = mentions_any(text, {"metrics", "prometheus", "exporter", "admin", "management", "pprof"});
       hint = std::max(hint, debugs ? PortHint::kNoService : is_aside ? PortHint::kSidePort : PortHint::kNamed);

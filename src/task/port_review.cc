@@ -41,8 +41,7 @@ unsigned signs_of_service(const OpenPort& port, const PortAnswers& answers) {
 
 PortAnswers http_answers(int status, std::string_view root, std::string_view metrics) {
   const std::size_t headers_end = root.find("\r\n\r\n");
-  std::string title(headers_end == root.npos ? std::string_view() : root.substr(headers_end + 4));
-  std::transform(title.begin(), title.end(), title.begin(), &ascii_lower);
+  std::string title = lowered(headers_end == root.npos ? std::string_view() : root.substr(headers_end + 4));
   if (const std::size_t tag = title.find("<title"); tag != title.npos) {
     title = title.substr(tag, title.find("</", tag) - tag);
   }

@@ -18,13 +18,10 @@ bool has(std::string_view text, std::string_view words) { return text.find(words
 
 Error about(const File& file, std::string_view what) { return {0, file.name + " " + std::string(what)}; }
 
-/// Returns the file's content in the form that Mbed TLS expects. PEM is converted to UTF-8 and gets a terminating NUL,
-/// and DER is unchanged.
+/// Returns the file's content in the form that Mbed TLS expects: PEM gets a terminating NUL, and DER is unchanged.
 std::string to_parse(const File& file) {
-  std::string text = text_from_file(file.content);
-  if (!has(text, "-----BEGIN ")) return file.content;
-  text += '\0';
-  return text;
+  // This copies only once, because a key must not stay behind in freed memory.
+  return {file.content.c_str(), file.content.size() + (has(file.content, "-----BEGIN ") ? 1 : 0)};
 }
 
 const unsigned char* bytes_of(const std::string& text) { return reinterpret_cast<const unsigned char*>(text.data()); }
@@ -129,6 +126,9 @@ bool is_weak(const mbedtls_pk_context& key) {
 }  // namespace
 
 Result<void> Credentials::parse(const Files& files, FillRandom fill_random) {
+  for (const File* file : {&files.ca, &files.certificate, &files.key}) {
+    if (const auto text = text_from_file(file->content); !text.ok()) return about(*file, text.error().message);
+  }
   if (auto parsed = parse_certificates(files.ca, Origin::kTrusted, ca, skipped_ca); !parsed.ok()) return parsed;
   if (files.certificate.content.empty() && files.key.content.empty()) return {};
   if (auto parsed = parse_certificates(files.certificate, Origin::kOwn, own, skipped_own); !parsed.ok()) return parsed;

@@ -1,11 +1,14 @@
 // Provides a minimal DER parser, for inspecting certificates that Mbed TLS rejects and extensions that it does not
-// support.
+// support. A build without TLS needs it too. nettle's own parser is in libhogweed, which would add GMP to the program.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string_view>
 
 #include "base/bytes.h"
+#include "base/utc.h"
 
 namespace shoal::tls {
 
@@ -31,6 +34,19 @@ inline Element next_element(ByteReader& in) {
 inline Bytes inside(Bytes bytes) {
   ByteReader in(bytes);
   return next_element(in).content;
+}
+
+/// Converts a UTCTime ("YYMMDDhhmmssZ") or a GeneralizedTime ("YYYYMMDDhhmmssZ") to Unix milliseconds.
+inline std::optional<std::int64_t> unix_ms_of(const Element& time) {
+  constexpr std::uint8_t kUtcTime = 0x17;
+  const std::size_t digits = time.tag == kUtcTime ? 12 : 14;
+  const std::string_view text = as_text(time.content);
+  if (text.size() != digits + 1 || text.find_first_not_of("0123456789") != digits) return std::nullopt;
+  const auto pair = [text](std::size_t at) { return 10 * (text[at] - '0') + text[at + 1] - '0'; };
+  const int year = time.tag == kUtcTime ? pair(0) + (pair(0) < 50 ? 2000 : 1900) : 100 * pair(0) + pair(2);
+  const std::size_t at = digits - 10;
+  const auto seconds = unix_seconds_of(year, pair(at), pair(at + 2), pair(at + 4), pair(at + 6), pair(at + 8));
+  return seconds ? std::optional(*seconds * 1000) : std::nullopt;
 }
 
 /// Holds views of selected fields of a certificate (RFC 5280, section 4.1). The views point into the certificate's

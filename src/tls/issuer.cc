@@ -5,6 +5,7 @@
 
 #include <array>
 
+#include "base/ascii.h"
 #include "base/base64.h"
 #include "tls/library.h"
 #include "tls/profile.h"
@@ -46,10 +47,7 @@ std::string certificate_pem(std::string_view der) {
   constexpr std::size_t kBytesPerLine = 48;
   std::string pem(kCertificateBegin);
   for (std::size_t at = 0; at < der.size(); at += kBytesPerLine) {
-    std::array<std::uint8_t, base64_size(kBytesPerLine)> line{};
-    ByteWriter out(line);
-    base64_encode(out, as_bytes(der.substr(at, kBytesPerLine)));
-    pem.append(as_text(out.written())) += '\n';
+    pem.append(base64_text(as_bytes(der.substr(at, kBytesPerLine)))) += '\n';
   }
   return pem.append(kCertificateEnd);
 }
@@ -91,7 +89,7 @@ struct Issuer::Impl {
     constexpr std::size_t kNamedBytes = 6;
     std::string out = "shoal local authority ";
     for (const char byte : key_id_of(public_key).substr(0, kNamedBytes)) {
-      for (const int shift : {4, 0}) out += "0123456789abcdef"[(static_cast<std::uint8_t>(byte) >> shift) & 0xf];
+      out += hex_text(static_cast<std::uint8_t>(byte), 2);
     }
     return out;
   }

@@ -2,13 +2,13 @@
 
 #include <mbedtls/asn1.h>
 
-#include <chrono>
 #include <cstdio>
 #include <optional>
 #include <string_view>
 #include <utility>
 
 #include "base/endpoint.h"
+#include "base/utc.h"
 #include "tls/der.h"
 
 namespace shoal::tls {
@@ -18,21 +18,11 @@ constexpr std::size_t kNamesMost = 8;  // To stay readable, a message lists at m
 constexpr std::size_t kNameBytesMost = 128;  // Each name in a message is truncated to this length.
 
 std::int64_t seconds_of(const mbedtls_x509_time& t) {
-  const std::chrono::year_month_day date{std::chrono::year(t.year), std::chrono::month(static_cast<unsigned>(t.mon)),
-                                         std::chrono::day(static_cast<unsigned>(t.day))};
-  const auto days = std::chrono::sys_days(date).time_since_epoch().count();
-  return ((std::int64_t{days} * 24 + t.hour) * 60 + t.min) * 60 + t.sec;
+  return unix_seconds_of(t.year, t.mon, t.day, t.hour, t.min, t.sec).value_or(0);
 }
 
 std::string text_of(std::int64_t seconds) {
-  constexpr std::int64_t kDay = std::int64_t{24} * 60 * 60;
-  const std::int64_t days = seconds / kDay, minutes = seconds % kDay / 60;
-  const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(days))};
-  char text[64];
-  std::snprintf(text, sizeof text, "%d-%02u-%02u %02d:%02d UTC", static_cast<int>(date.year()),
-                static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), static_cast<int>(minutes / 60),
-                static_cast<int>(minutes % 60));
-  return text;
+  return std::string(utc_text(seconds, '-', ' ').view().substr(0, 16)) + " UTC";
 }
 
 /// Makes untrusted text safe to print, by truncating it and replacing everything but printable ASCII with '?'.

@@ -3,9 +3,9 @@
 #include <strings.h>
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
 
+#include "base/ascii.h"
 #include "base/base64.h"
 #include "base/endpoint.h"
 #include "base/hash.h"
@@ -50,25 +50,7 @@ std::uint64_t id_of_name(Bytes name) {
   for (const Element& set : elements_in(name)) {
     for (const Element& part : elements_in(inside(set.content))) text.append(as_text(part.content)) += '\0';
   }
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return hash64(as_bytes(text));
-}
-
-/// Converts a UTCTime ("YYMMDDhhmmssZ") or a GeneralizedTime ("YYYYMMDDhhmmssZ") to Unix milliseconds.
-std::optional<std::int64_t> unix_ms_of(Bytes time) {
-  if (time.size() != 13 && time.size() != 15) return std::nullopt;
-  ByteReader in(time);
-  const auto pair = [&in] {
-    const int tens = in.u8() - '0';
-    return 10 * tens + in.u8() - '0';
-  };
-  int year = pair();
-  year = time.size() == 15 ? 100 * year + pair() : year + (year < 50 ? 2000 : 1900);
-  const int month = pair(), day = pair(), hour = pair(), minute = pair(), second = pair();
-  const std::chrono::year_month_day date = std::chrono::year(year) / month / day;
-  if (!date.ok()) return std::nullopt;
-  const std::int64_t days = std::chrono::sys_days(date).time_since_epoch().count();
-  return (((days * 24 + hour) * 60 + minute) * 60 + second) * 1000;
+  return hash64(as_bytes(lowered(text)));
 }
 
 void read_basic_constraints(Bytes value, X509Fields& out) {
@@ -124,8 +106,8 @@ std::optional<X509Fields> parse_x509(Bytes der) {
   ByteReader dates(next_element(in).content);
   out.subject = next_element(in).content;
   out.public_key = next_encoded(in);
-  const std::optional<std::int64_t> from = unix_ms_of(next_element(dates).content);
-  const std::optional<std::int64_t> until = unix_ms_of(next_element(dates).content);
+  const std::optional<std::int64_t> from = unix_ms_of(next_element(dates));
+  const std::optional<std::int64_t> until = unix_ms_of(next_element(dates));
   if (!outer.ok() || !in.ok() || !from || !until) return std::nullopt;
   out.not_before_ms = *from;
   out.not_after_ms = *until;

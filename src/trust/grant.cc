@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/ascii.h"
 #include "base/words.h"
 #include "route/route.h"
 
@@ -38,11 +39,7 @@ const Grant& proxy_grant() {
 
 TokenId token_id_from(std::uint64_t random) { return random % kIdMax + 1; }
 
-std::string id_text(TokenId id) {
-  std::string out(kIdDigits, '0');
-  for (std::size_t i = kIdDigits; i-- > 0; id >>= 4U) out[i] = std::string_view("0123456789abcdef")[id & 15U];
-  return out;
-}
+std::string id_text(TokenId id) { return hex_text(id, kIdDigits); }
 
 std::optional<TokenId> parse_id(std::string_view text) {
   TokenId id = 0;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/saved_text.h"
 #include "base/words.h"
 
 namespace shoal::trust {
@@ -37,11 +36,10 @@ SeedDigests digests_of_seeds(const std::vector<std::string>& seeds) {
   return out;
 }
 
-History History::from_file(std::string_view bytes) {
+History History::from_file(std::string_view text) {
   History out;
-  const std::string text = text_from_file(bytes);
   // A last line without its line break may have been cut off within a number.
-  for (std::string_view rest = std::string_view(text).substr(0, text.rfind('\n') + 1); !rest.empty();) {
+  for (std::string_view rest = text.substr(0, text.rfind('\n') + 1); !rest.empty();) {
     std::string_view line = take_until(rest, '\n');
     const std::string_view kind = take_word(line);
     if (kind == "secret") {

@@ -36,7 +36,7 @@ struct History {
   std::map<TokenId, SeedDigests> seeds{};
 
   /// Skips the lines that it cannot read, because a proxy can serve without them.
-  [[nodiscard]] static History from_file(std::string_view bytes);
+  [[nodiscard]] static History from_file(std::string_view text);
   [[nodiscard]] std::string file_text() const;
 
   void set_secrets(const RootSecrets& roots);

@@ -4,7 +4,6 @@
 #include <array>
 
 #include "base/base64.h"
-#include "base/saved_text.h"
 #include "base/words.h"
 #include "trust/sessions.h"
 #include "wire/aead.h"
@@ -73,11 +72,9 @@ std::string remembered_keys_text(const Credential& own, const ClusterKeys& keys,
 }
 
 std::optional<ClusterKeys> remembered_keys_in(const Credential& own, std::string_view text) {
-  const std::string lines = text_from_file(text);
-  std::string_view rest = lines;
-  take_until(rest, '\n');
+  take_until(text, '\n');
   std::array<std::uint8_t, kKeyFetchBytesMax> memory{};
-  const std::size_t size = base64_decode_key(take_word(rest), memory).value_or(0);
+  const std::size_t size = base64url_decode(take_word(text), memory).value_or(0);
   return open_keys(own, kNonceOfFile, "", as_text(Bytes(memory).first(size)));
 }
 

@@ -96,7 +96,7 @@ bool Ledger::merge_line(std::string_view line, std::int64_t unix_seconds) {
     return address.has_value();
   }
   std::array<std::uint8_t, Grant::kBytesMax> memory{};
-  const std::size_t size = base64_decode_key(take_word(line), memory).value_or(0);
+  const std::size_t size = base64url_decode(take_word(line), memory).value_or(0);
   const std::optional<Grant> grant = announce::decode_grant(Bytes(memory).first(size));
   const std::string_view time = take_word(line);
   std::uint32_t revoked_seconds = 0;
@@ -132,9 +132,11 @@ std::string Ledger::file_text() const {
 }
 
 Result<std::size_t> Ledger::load(std::string_view bytes, std::int64_t unix_seconds) {
-  const std::string text = text_from_file(bytes);
+  const Result<std::string_view> saved = text_from_file(bytes);
+  if (!saved.ok()) return saved.error();
+  const std::string_view text = saved.value();
   if (const std::size_t at = text.find(kLedgerHeader); at != std::string::npos) {
-    std::string_view rest = std::string_view(text).substr(at + kLedgerHeader.size());
+    std::string_view rest = text.substr(at + kLedgerHeader.size());
     const std::string_view format = take_word(rest);
     if (!format.empty() && format != kLedgerFormat) return Error{0, "is in a later shoal's format; update shoal"};
   }

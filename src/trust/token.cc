@@ -33,7 +33,7 @@ Bytes fields_at(std::string_view text, std::span<std::uint8_t> memory) {
     const auto length = static_cast<std::size_t>(std::find_if_not(text.begin(), text.end(), is_base64) - text.begin());
     joined += text.substr(0, length);
     text.remove_prefix(std::min(text.find_first_not_of(kWhiteSpace, length), text.size()));
-    const std::size_t size = base64_decode_key(joined, memory).value_or(0);
+    const std::size_t size = base64url_decode(joined, memory).value_or(0);
     if (size <= kChecksumBytes) continue;
     const Bytes body = memory.first(size - kChecksumBytes);
     if (checksum_of(body) == as_text(memory.subspan(body.size(), kChecksumBytes))) return body;

@@ -61,32 +61,12 @@ std::string words_of(const Loaded& one) {
   return text;
 }
 
-/// REQUIRES: UTF-8.
-std::string utf16_of(std::string_view text) {
-  std::string out = "\xff\xfe";
-  const auto put = [&out](std::uint32_t unit) {
-    (out += static_cast<char>(unit & 0xff)) += static_cast<char>(unit >> 8);
-  };
-  while (!text.empty()) {
-    const std::size_t size = utf8_size(text);
-    SHOAL_ASSERT(size > 0);
-    std::uint32_t c = static_cast<unsigned char>(text[0]) & (size == 1 ? 0x7f : 0xff >> (size + 1));
-    for (std::size_t i = 1; i < size; ++i) c = c << 6 | (static_cast<unsigned char>(text[i]) & 0x3f);
-    if (c >= 0x10000) put(0xd800 + ((c - 0x10000) >> 10));
-    put(c >= 0x10000 ? 0xdc00 + ((c - 0x10000) & 0x3ff) : c);
-    text.remove_prefix(size);
-  }
-  return out;
-}
-
 /// A good file says the same as Windows saves it.
 void check_saved_anew(const Text& text, const Loaded& result) {
   if (!result.errors.empty() || text.file.size() > 2000) return;
-  const std::string plain = text_from_file(text.file);
-  for (const std::string& file : {"\xef\xbb\xbf" + plain, utf16_of(plain)}) {
-    const Loaded again = loaded({file, text.variables}, result.config.role_as_written(), false);
-    SHOAL_ASSERT(again.errors.empty() && words_of(again) == words_of(result));
-  }
+  const std::string file = std::string(kByteOrderMark).append(without_byte_order_mark(text.file));
+  const Loaded again = loaded({file, text.variables}, result.config.role_as_written(), false);
+  SHOAL_ASSERT(again.errors.empty() && words_of(again) == words_of(result));
 }
 
 /// Whether a file can hold all the values. Each that it cannot hold must have its warning.

@@ -17,19 +17,37 @@ inline std::string with_line_ends(std::string_view text, std::string_view line_e
   return out;
 }
 
-/// Returns variants of `text` with other line endings, encodings and whitespace, as other editors and systems would
-/// save it. REQUIRES: `text` is ASCII and ends with a newline.
+/// Returns variants of `text` with other line endings, a byte order mark or whitespace, as other editors and systems
+/// would save it. REQUIRES: `text` is ASCII and ends with a newline.
 inline std::vector<std::string> saved_forms(const std::string& text) {
   const std::string windows = with_line_ends(text, "\r\n");
-  std::string utf16 = "\xff\xfe";
-  for (const char c : windows) utf16.append(1, c).append(1, '\0');
-  return {windows,
-          "\xef\xbb\xbf" + windows,
-          utf16,
-          with_line_ends(text, "\r"),
-          with_line_ends(text, " \t\n"),
-          "\n  " + with_line_ends(text, "\n\n  "),
+  return {windows, "\xef\xbb\xbf" + windows, with_line_ends(text, " \t\n"), "\n  " + with_line_ends(text, "\n\n  "),
           text.substr(0, text.size() - 1)};
+}
+
+struct RefusedForm {
+  std::string bytes;
+  std::string_view cause;  // The error must contain these words.
+};
+
+/// Returns `text` in the forms that shoal does not read. REQUIRES: `text` is ASCII and has several lines.
+inline std::vector<RefusedForm> refused_forms(const std::string& text) {
+  std::string little, big;
+  for (const char c : text) {
+    little.append(1, c).append(1, '\0');
+    big.append(1, '\0').append(1, c);
+  }
+  return {{"\xff\xfe" + little, "UTF-16"},
+          {"\xfe\xff" + big, "UTF-16"},
+          {little, "UTF-16"},
+          {big, "UTF-16"},
+          {with_line_ends(text, "\r"), "CR alone"}};
+}
+
+/// Returns the message of a failed result, or "no error".
+template <typename Result>
+std::string message_of(const Result& result) {
+  return result.ok() ? "no error" : result.error().message;
 }
 
 /// Returns `text` after one to three random edits. Each edit replaces or inserts a byte, or repeats or deletes a range.

@@ -24,7 +24,7 @@ std::optional<cli::Outcome> ask_for_consent(const cli::SteerOptions& command, co
 }
 
 std::optional<cli::Outcome> ask_to_proceed(const std::string& question) {
-  const std::string answer = config::lowered(config::trimmed(reactor::ask_at_terminal(question, kConsentWait)));
+  const std::string answer = lowered(trimmed(reactor::ask_at_terminal(question, kConsentWait)));
   if (answer == "y" || answer == "yes") return std::nullopt;
   return cli::failed(cli::kExitFailed, "nothing was changed; --yes skips this question");
 }

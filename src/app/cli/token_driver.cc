@@ -56,7 +56,7 @@ cli::Outcome make_token(const admin::TokenRequest& request, Client& client) {
 }
 
 cli::Outcome revoke_token(const std::string& subject, Client& client) {
-  admin::Revocation request{config::lowered(subject)};
+  admin::Revocation request{lowered(subject)};
   if (!trust::parse_id(request.id)) {
     const Result<trust::Token> token = trust::parse_token(subject);
     if (!token.ok()) {

@@ -53,7 +53,7 @@ inline constexpr std::string_view kExitCodes =
 using Options = DoctorOptions;
 
 inline std::string read_backends(const std::string& value, Options& options) {
-  for (const std::string_view name : config::split(value, ',')) options.backends.emplace_back(config::trimmed(name));
+  for (const std::string_view name : config::split(value, ',')) options.backends.emplace_back(trimmed(name));
   return {};
 }
 

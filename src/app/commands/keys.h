@@ -12,6 +12,7 @@
 
 #include "admin/api.h"
 #include "app/command_context.h"
+#include "base/saved_text.h"
 #include "cli/command.h"
 #include "cli/show/control_answer.h"
 #include "config/exit_codes.h"
@@ -51,7 +52,7 @@ inline std::string read_line(int fd) {
     if (size <= 0 || c == '\n') break;
     out += c;
   }
-  return std::string(config::trimmed(out));
+  return std::string(trimmed(without_byte_order_mark(out)));
 }
 
 inline cli::Outcome list(const NoOptions& /*options*/, Client& client) {

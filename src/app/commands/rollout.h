@@ -67,7 +67,7 @@ inline std::vector<std::string_view> split_steps(std::string_view value) {
     std::uint16_t before = 0;
     std::uint16_t own = 0;
     const bool is_decimal = !steps.empty() && part.ends_with('%') && !steps.back().ends_with('%') &&
-                            share::parse_amount(config::trimmed(steps.back()), before).empty() &&
+                            share::parse_amount(trimmed(steps.back()), before).empty() &&
                             share::parse_amount(part, own).empty() && (before == 0 || own <= before);
     if (is_decimal && own < share::kWhole) {
       steps.back() = {steps.back().data(), steps.back().size() + 1 + part.size()};
@@ -81,9 +81,9 @@ inline std::vector<std::string_view> split_steps(std::string_view value) {
 inline std::string read_steps(const std::string& value, Options& options) {
   options.steps.clear();
   for (const std::string_view text : split_steps(value)) {
-    cli::note_fraction(config::trimmed(text), options.notes);
+    cli::note_fraction(trimmed(text), options.notes);
     std::uint16_t step = 0;
-    if (const std::string wrong = share::parse_amount(config::trimmed(text), step); !wrong.empty()) return ": " + wrong;
+    if (const std::string wrong = share::parse_amount(trimmed(text), step); !wrong.empty()) return ": " + wrong;
     if (step <= (options.steps.empty() ? 0 : options.steps.back())) {
       return ": each step must be above 0 and above the one before, as in 5,25,100";
     }
@@ -129,7 +129,7 @@ inline std::string read_crashes(const std::string& value, Options& options) {
 
 inline std::string read_check(const std::string& value, Options& options) {
   if (!options.check.empty()) return ": the flag is given twice; join the commands with &&";
-  options.check = config::trimmed(value);
+  options.check = trimmed(value);
   return options.check.empty() ? " is empty; write a command, as in --check ./smoke-test" : "";
 }
 

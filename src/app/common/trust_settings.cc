@@ -44,11 +44,12 @@ bool has_own_key(const Loaded& loaded) {
 Result<Secrets> secrets_in_file(const std::string& path) {
   const Result<std::string> bytes = reactor::read_file(path, kTrustFileBytesMax);
   if (!bytes.ok()) return Error{bytes.error().code, "cannot be read: " + bytes.error().message};
-  const std::string text = text_from_file(bytes.value());
+  const Result<std::string_view> text = text_from_file(bytes.value());
+  if (!text.ok()) return text.error();
   Secrets out;
-  for (std::string_view rest = text; !rest.empty();) {
+  for (std::string_view rest = text.value(); !rest.empty();) {
     std::string_view line = take_until(rest, '\n');
-    line = config::trimmed(take_until(line, '#'));
+    line = trimmed(take_until(line, '#'));
     if (line.empty()) continue;
     const std::string wrong = config::read_key(line, out.emplace_back());
     if (!wrong.empty()) return Error{0, "has a line that " + wrong};
@@ -79,11 +80,13 @@ bool lists_valid_token(const config::Trust& settings) {
          });
 }
 
-std::optional<trust::ClusterKeys> remembered_keys(const config::Trust& settings, const trust::Credential& own) {
-  if (settings.cache_dir.empty()) return std::nullopt;
-  const Result<std::string> bytes =
-      reactor::read_file(remembered_keys_path(settings, own.grant.id), kTrustFileBytesMax);
-  return bytes.ok() ? trust::remembered_keys_in(own, bytes.value()) : std::nullopt;
+/// Returns the text of a file that shoal keeps for itself, or "" if it cannot be read.
+Result<std::string> own_text(const std::string& path, std::size_t size_max_bytes) {
+  const Result<std::string> bytes = reactor::read_file(path, size_max_bytes);
+  if (!bytes.ok()) return std::string();
+  const Result<std::string_view> text = text_from_file(bytes.value());
+  if (!text.ok()) return Error{text.error().code, path + " " + text.error().message};
+  return std::string(text.value());
 }
 
 void add_warning(Loaded& loaded, const config::Problem& warning) {
@@ -137,7 +140,9 @@ void TrustSettings::read_token(const Loaded& loaded) {
     if (has_token(source.words[0])) return;  // The settings have an error for that.
     const Result<std::string> bytes = reactor::read_file(source.words[0], kTrustFileBytesMax);
     if (!bytes.ok()) return refuse(source, "cannot be read: " + bytes.error().message);
-    token_ = text_from_file(bytes.value());
+    const Result<std::string_view> saved = text_from_file(bytes.value());
+    if (!saved.ok()) return refuse(source, saved.error().message);
+    token_ = saved.value();
   }
   use_token(loaded, true);
 }
@@ -179,7 +184,12 @@ void TrustSettings::use_token(const Loaded& loaded, bool implies_service) {
   }
   if (!loaded.config.gossip.enabled) return;
   trust::Way way = token.value().way;
-  if (const auto remembered = remembered_keys(loaded.config.trust, token.value().credential)) {
+  const config::Trust& settings = loaded.config.trust;
+  const Result<std::string> cached = settings.cache_dir.empty()
+                                         ? std::string()
+                                         : own_text(remembered_keys_path(settings, grant.id), kTrustFileBytesMax);
+  if (!cached.ok()) return refuse(source, "has cached keys that cannot be read: " + cached.error().message);
+  if (const auto remembered = trust::remembered_keys_in(token.value().credential, cached.value())) {
     if (!remembered->keys.empty()) way.gossip_key = remembered->keys.front();
     remembered_proxies_ = remembered->proxies;
   }
@@ -231,7 +241,9 @@ void TrustSettings::read_secrets(const Loaded& loaded) {
 void TrustSettings::check_secrets(const config::Trust& settings) {
   const std::string fix =
       "give the secret that the tokens were made with, or remove " + settings.dir + " to give up all tokens";
-  const trust::History history = saved_history(settings);
+  const Result<trust::History> saved = saved_history(settings);
+  if (!saved.ok()) return errors_.push_back({{}, "trust.dir", saved.error().message});
+  const trust::History& history = saved.value();
   if (secrets_.empty() && !is_there(secret_path(settings))) {
     if (!is_there(ledger_path(settings)) && !is_there(keyring_path(settings)) && history.secrets.empty()) return;
     return errors_.push_back(
@@ -253,8 +265,9 @@ void TrustSettings::check_secrets(const config::Trust& settings) {
 
 void TrustSettings::imply_keyring(const Loaded& loaded) {
   const config::Trust& settings = loaded.config.trust;
-  if (has_own_key(loaded)) return;
-  const trust::History history = saved_history(settings);
+  const Result<trust::History> saved = saved_history(settings);
+  if (has_own_key(loaded) || !saved.ok()) return;  // check_secrets() reports the error.
+  const trust::History& history = saved.value();
   const bool is_first_start = !is_there(ledger_path(settings)) && history.secrets.empty();
   // A cluster that moves to tokens keeps gossiping as it does, because a new key would cut off its running tasks.
   const bool makes_key = is_first_start && !settings.reports_only;
@@ -326,9 +339,10 @@ std::string ledger_path(const config::Trust& settings) { return settings.dir + "
 
 std::string history_path(const config::Trust& settings) { return settings.dir + "/history"; }
 
-trust::History saved_history(const config::Trust& settings) {
-  const Result<std::string> bytes = reactor::read_file(history_path(settings), trust::History::kFileBytesMax);
-  return trust::History::from_file(bytes.ok() ? bytes.value() : "");
+Result<trust::History> saved_history(const config::Trust& settings) {
+  const Result<std::string> text = own_text(history_path(settings), trust::History::kFileBytesMax);
+  if (!text.ok()) return Error{text.error().code, "trust.dir: " + text.error().message};
+  return trust::History::from_file(text.value());
 }
 
 std::string remembered_keys_path(const config::Trust& settings, trust::TokenId id) {

@@ -81,7 +81,7 @@ void refuse_forgotten_requirement(config::Loaded& loaded);
 /// Returns true if `keys` come from the proxy's own keyring file, and are not those that it has derived.
 [[nodiscard]] bool has_changed_own_keyring(const config::Config& config, const trust::RootSecrets& roots,
                                            const std::vector<std::string>& keys);
-[[nodiscard]] trust::History saved_history(const config::Trust& settings);
+[[nodiscard]] Result<trust::History> saved_history(const config::Trust& settings);
 [[nodiscard]] std::string history_path(const config::Trust& settings);
 inline constexpr std::string_view kRememberedKeysPrefix = "keys-";
 [[nodiscard]] std::string remembered_keys_path(const config::Trust& settings, trust::TokenId id);

@@ -26,7 +26,7 @@ std::optional<trust::Grant> grant_in(const admin::Revocation& request, const tru
   const trust::TokenId id = trust::parse_id(request.id).value_or(0);
   if (const trust::Ledger::Entry* const entry = ledger.find(id)) return entry->grant;
   std::array<std::uint8_t, trust::Grant::kBytesMax> memory{};
-  const std::size_t size = base64_decode_key(request.grant, memory).value_or(0);
+  const std::size_t size = base64url_decode(request.grant, memory).value_or(0);
   const std::optional<trust::Grant> grant = announce::decode_grant(Bytes(memory).first(size));
   return grant && id != 0 && grant->id == id ? grant : std::nullopt;
 }

@@ -19,12 +19,12 @@ namespace {
 
 /// Identifies lines to keep out of a patch's context, because patches end up in code reviews and logs.
 bool may_hold_a_secret(std::string_view line) {
-  const std::string text = config::lowered(line);
+  const std::string text = lowered(line);
   for (const char* word : {"key", "passw", "secret", "token", "auth", "setenv", "=\"", "='"}) {
     if (text.find(word) != std::string::npos) return true;
   }
   // A line that starts with a quote may be an entry in a list of gossip keys.
-  return config::trimmed(text).starts_with('"');
+  return trimmed(text).starts_with('"');
 }
 
 std::string name_for_patch(const std::string& name) {

@@ -12,6 +12,7 @@
 #include "app/doctor/doctor_config.h"
 #include "app/inspect/config_check.h"
 #include "base/base64.h"
+#include "base/saved_text.h"
 #include "cli/command_line.h"
 #include "config/limits.h"
 #include "config/text.h"
@@ -237,7 +238,6 @@ class InputFinder {
 
   /// Adds a configuration file to `target`. If the sidecar generates the file, adds its template instead.
   Result<void> add_file(const std::string& name, bool is_running, doctor::PatchTarget& target) {
-    constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
     bool is_template =
         reactor::is_same_file(name, settings().config_file) || reactor::is_same_file(name, settings().template_file);
     const std::string path = patchable_path(is_template ? settings().template_file : name);
@@ -251,12 +251,9 @@ class InputFinder {
     const Result<ConfigFiles> read = ConfigFiles::read({{path}});
     if (!read.ok()) return read.error();
     const std::string& bytes = read.value().files.front().text;
+    if (const auto saved = text_from_file(bytes); !saved.ok()) return Error{EINVAL, path + " " + saved.error().message};
+    if (bytes.find('\0') != std::string::npos) return Error{EINVAL, path + " has a NUL byte; save it as UTF-8"};
     EditedText text(bytes);
-    if (bytes.find('\0') != std::string::npos || (text.lines() == 1 && text.line(1).find('\r') != std::string::npos)) {
-      return Error{
-          EINVAL,
-          path + " is in UTF-16, has CR alone between its lines, or is no text; save it as UTF-8 with LF or CR LF"};
-    }
     if (Result<void> editable = check_origin(path, bytes, is_running); !editable.ok()) return editable;
     if (!is_template && haproxy::ConfigTemplate::parse(bytes, settings().server_prefix).ok()) {
       // The file has shoal's template marker. If the settings name a template, and the file was not found through a

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/saved_text.h"
 #include "base/utc.h"
+#include "base/utf8.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/system.h"
@@ -67,7 +68,10 @@ Result<std::string> read_etcd_password(const config::Etcd& etcd) {
   const std::string name = name_of("etcd.password_file", etcd.password_file);
   const auto bytes = read(name, etcd.password_file, kPasswordFileBytesMax);
   if (!bytes.ok()) return bytes.error();
-  std::string text = text_from_file(bytes.value());
+  const Result<std::string_view> saved = text_from_file(bytes.value());
+  if (!saved.ok()) return about(name, 0, saved.error().message);
+  std::string text(saved.value());
+  if (!is_utf8(text) || text.find('\0') != std::string::npos) return about(name, 0, "is not UTF-8; save it as UTF-8");
   while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) text.pop_back();
   if (text.empty()) return about(name, 0, "is empty; write the password of etcd.user into it");
   if (text.find('\n') != std::string::npos) {

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/saved_text.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
 
@@ -45,8 +46,15 @@ swim::NodeId SnapshotFile::open(const std::string& dir, std::string_view role, s
   if (!answered.ok()) opened = answered.error();
   const bool is_stalled = !opened.ok() && opened.error().code == reactor::kStalled;
   serf::SnapshotReplay replay(members_max, false);
-  const auto on_bytes = [&replay](Bytes piece) { replay.on_bytes(piece); };
-  const auto read = is_stalled ? opened : reactor::read_file_pieces(path_, kSnapshotMost, on_bytes);
+  std::string not_text;
+  const auto on_bytes = [&](Bytes piece) {
+    if (replay.size_bytes() == 0) {
+      if (const auto text = text_from_file(as_text(piece)); !text.ok()) not_text = text.error().message;
+    }
+    replay.on_bytes(piece);
+  };
+  Result<void> read = is_stalled ? opened : reactor::read_file_pieces(path_, kSnapshotMost, on_bytes);
+  if (!not_text.empty()) read = Error{EILSEQ, path_ + " " + not_text};
   if (!opened.ok()) file_.close();
   if (!read.ok() && read.error().code != ENOENT && read.error().code != ENOTDIR) {
     log_.warn("the snapshot cannot be read; members are found again through gossip.join alone",

@@ -59,7 +59,9 @@ Result<void> TrustDriver::open(bool is_guest) {
 Result<void> TrustDriver::open_for_proxy(trust::Options& options) {
   Result<trust::RootSecrets> roots = prepare_secrets(config_);
   if (!roots.ok()) return roots.error();
-  history_at_start_ = saved_history(config_.trust);
+  Result<trust::History> history = saved_history(config_.trust);
+  if (!history.ok()) return history.error();
+  history_at_start_ = std::move(history.value());
   if (Result<void> made = prepare_keyring(config_, roots.value(), history_at_start_, log_); !made.ok()) return made;
   options.role = trust::Options::Role::kProxy;
   options.roots = std::move(roots.value());

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/saved_text.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/system.h"
@@ -33,6 +34,14 @@ sidecar::LastPool PoolFile::open(const std::string& path, std::size_t servers_ma
       log_.warn("the last pool cannot be read; the sidecar serves once gossip has found the tasks",
                 {{"reason", "state file: " + read.error().message}});
     }
+    return {};
+  }
+  if (const Result<std::string_view> text = text_from_file(read.value()); !text.ok()) {
+    // The file may hold the only copy of the share rules, so it is kept.
+    const std::string copy = path_ + ".damaged";
+    const bool is_kept = reactor::replace_file(copy, read.value(), kFileMode).ok();
+    log_.warn("the last pool cannot be read; the sidecar serves once gossip has found the tasks",
+              {{"reason", path_ + " " + text.error().message}, {"copy", is_kept ? copy : "none"}});
     return {};
   }
   auto pool = sidecar::last_pool_from_json(read.value(), servers_max);

@@ -96,7 +96,7 @@ std::optional<HttpsUrl> parse_https_url(std::string_view url) {
 Result<void> AccountExchange::open(Options options) {
   options_ = std::move(options);
   hmac_.resize(options_.hmac_base64url.size());
-  hmac_.resize(base64_decode_key(options_.hmac_base64url, hmac_).value_or(0));
+  hmac_.resize(base64url_decode(options_.hmac_base64url, hmac_).value_or(0));
   if (hmac_.empty()) return Error{0, "the binding's HMAC key is not Base64"};
   auto key = tls::make_account_key(options_.fill_random);
   if (!key.ok()) return key.error();

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "base/safe_text.h"
+#include "base/utc.h"
 #include "base/words.h"
 #include "certificates/acme/retry_after.h"
 
@@ -191,11 +192,7 @@ std::int64_t retry_time_in(std::string_view error) {
     const std::string_view digits = take_word(text, "-: TZ");
     if (std::from_chars(digits.data(), digits.data() + digits.size(), part).ec != std::errc()) return 0;
   }
-  const std::chrono::year_month_day date{std::chrono::year(parts[0]), std::chrono::month(parts[1]),
-                                         std::chrono::day(parts[2])};
-  if (!date.ok()) return 0;
-  const std::int64_t days = std::chrono::sys_days(date).time_since_epoch().count();
-  return (((days * 24 + parts[3]) * 60 + parts[4]) * 60 + parts[5]) * 1000;
+  return unix_seconds_of(parts[0], parts[1], parts[2], parts[3], parts[4], parts[5]).value_or(0) * 1000;
 }
 
 }  // namespace

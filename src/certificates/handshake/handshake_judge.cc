@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/endpoint.h"
-#include "base/saved_text.h"
 #include "certificates/handshake/chain_verdict.h"
 #include "tls/inspector.h"
 
@@ -123,7 +122,7 @@ HandshakeOutcome HandshakeOutcome::unpack(Unpacker& in) {
 }
 
 std::string certificates_in(std::string_view file) {
-  const std::string from_pem = tls::der_list_from_pem(text_from_file(file));
+  const std::string from_pem = tls::der_list_from_pem(file);
   std::string list;
   for (const tls::X509Fields& one : tls::parse_x509_list(as_bytes(from_pem.empty() ? file : from_pem))) {
     list += as_text(one.raw);

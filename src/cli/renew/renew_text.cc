@@ -113,7 +113,7 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
 /// "package-lock.json". A match right after a quotation mark is ignored, because `output` may include shoal's own log,
 /// whose hints contain text such as: if it said "Address already in use".
 bool speaks_of(std::string_view output, std::initializer_list<std::string_view> phrases) {
-  const std::string text = " " + config::lowered(output);
+  const std::string text = " " + lowered(output);
   for (const std::string_view phrase : phrases) {
     for (std::size_t at = text.find(phrase); at != text.npos; at = text.find(phrase, at + 1)) {
       const char before = text[at - 1];

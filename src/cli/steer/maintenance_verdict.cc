@@ -32,7 +32,7 @@ bool shows_page(const admin::SidecarReport& sidecar) {
 
 bool has_change(const admin::MaintenanceRequest& request, const admin::MaintenanceReport& state) {
   if (request.wish == "ready") return !state.message;
-  return state.message && config::trimmed(*state.message) == config::trimmed(request.message);
+  return state.message && trimmed(*state.message) == trimmed(request.message);
 }
 
 /// Returns false only if the sidecar has listed its servers, and none of them is in the backend.

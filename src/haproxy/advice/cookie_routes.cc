@@ -30,12 +30,6 @@ struct Fetch {
   bool has_converters = false;
 };
 
-std::string lowered(std::string_view text) {
-  std::string out(text);
-  std::transform(out.begin(), out.end(), out.begin(), [](char c) { return ascii_lower(c); });
-  return out;
-}
-
 /// Returns true if an ACL's pattern is meant for a server's cookie value. With `cookie NAME prefix`, clients send that
 /// value, a `~` and the application's own value.
 bool is_meant_for(std::string_view method, std::string_view pattern, std::string_view value) {

@@ -10,6 +10,7 @@
 #include "base/ascii.h"
 #include "base/saved_text.h"
 
+#include "base/words.h"
 #include "haproxy/backup_name.h"
 #include "haproxy/config/section_keywords.h"
 #include "haproxy/server_id.h"
@@ -18,14 +19,7 @@
 namespace shoal::haproxy {
 namespace {
 
-constexpr std::string_view kBlanks = " \t\r\n";
 constexpr const char* kHowTo = "write `# shoal: servers` in a line of its own inside a `backend` section";
-
-std::string_view trimmed(std::string_view text) {
-  const std::size_t begin = text.find_first_not_of(kBlanks);
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(kBlanks) + 1 - begin);
-}
 
 /// Removes the first word from `text` and returns it unquoted. HAProxy allows quotes in any word, even a section name.
 std::string take_word(std::string_view& text) {
@@ -66,7 +60,7 @@ std::optional<std::string_view> marker_words(std::string_view line) {
   while (take("#")) continue;
   if (!take("shoal") || !take(":") || !take("server")) return std::nullopt;
   if (!line.empty() && (line[0] == 's' || line[0] == 'S')) line.remove_prefix(1);
-  if (!line.empty() && kBlanks.find(line[0]) == std::string_view::npos) return std::nullopt;
+  if (!line.empty() && kWhiteSpace.find(line[0]) == std::string_view::npos) return std::nullopt;
   return trimmed(line);
 }
 
@@ -161,8 +155,10 @@ bool begins_section(std::string_view word) {
 }
 
 Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string_view server_prefix) {
+  const Result<std::string_view> saved = text_from_file(bytes);
+  if (!saved.ok()) return saved.error();
   ConfigTemplate out;
-  out.text_ = text_from_file(bytes);
+  out.text_ = saved.value();
   std::string& text = out.text_;
   if (text.find('\0') != std::string::npos) return Error{0, "has a NUL in it and is not text"};
   // HAProxy considers a file truncated if it lacks the final newline.

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/hash.h"
 #include "base/words.h"
 #include "haproxy/backup_name.h"
@@ -150,7 +151,6 @@ void put_assignment(ByteWriter& out, const Command& command) {
   out.put(line_of(command.assignment));
   if (command.assignment != Assignment::kAwaitTask) return;
   // A backend's name may have characters that a variable's may not, so it is written in hexadecimal.
-  constexpr std::string_view kHexDigits = "0123456789abcdef";
   for (const std::uint8_t byte : as_bytes(command.backend.view())) {
     out.put(kHexDigits.substr(byte / 16U, 1));
     out.put(kHexDigits.substr(byte % 16U, 1));

@@ -13,6 +13,7 @@
 #include <cstring>
 #include <span>
 
+#include "base/ascii.h"
 #include "reactor/system.h"
 
 // The linker defines these symbols at the start of the program's image and at the end of its code.
@@ -158,7 +159,7 @@ FixedString<64> build_id() {
     // offset 0.
     for (const unsigned char byte :
          build_id_in({program_begin + segment.p_offset, segment.p_filesz}).substr(0, sizeof hex / 2)) {
-      for (const int digit : {byte / 16, byte % 16}) hex[size++] = "0123456789abcdef"[digit];
+      for (const int digit : {byte / 16, byte % 16}) hex[size++] = kHexDigits[digit];
     }
   }
   return FixedString<64>(std::string_view(hex, size));

@@ -190,8 +190,7 @@ std::string to_json(const LastPool& pool) {
 }
 
 std::optional<LastPool> last_pool_from_json(std::string_view bytes, std::size_t servers_max) {
-  const std::string text = text_from_file(bytes);
-  JsonReader r(text);
+  JsonReader r(without_byte_order_mark(bytes));
   LastPool out;
   std::uint32_t version = 0;
   r.object([&](std::string_view key) {

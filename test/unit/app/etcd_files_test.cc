@@ -31,7 +31,6 @@ TEST_CASE_FIXTURE(Fixture, "a password is what stands in its file, however it wa
   CHECK(password("secret\n") == "secret");
   CHECK(password("secret\r\n") == "secret");
   CHECK(password("\xef\xbb\xbfsecret\n") == "secret");
-  CHECK(password(std::string("s\0e\0c\0\n\0", 8)) == "sec");
   CHECK(password(" it's \"mine\" # all of it \n") == " it's \"mine\" # all of it ");
   CHECK(password("p\xc3\xa4ss\n") == "p\xc3\xa4ss");
 }
@@ -40,6 +39,8 @@ TEST_CASE_FIXTURE(Fixture, "a file without a password is named, and never repeat
   const std::string empty = password("");
   CHECK(has(empty, "!etcd.password_file = " + etcd.password_file + " is empty"));
   CHECK(has(password("\n"), "is empty"));
+  CHECK(has(password(std::string("s\0e\0c\0\n\0", 8)), "probably UTF-16"));
+  CHECK(has(password("p\xe4ss\n"), "is not UTF-8"));
   const std::string two = password("secret\nother\n");
   CHECK(has(two, "has several lines"));
   CHECK_FALSE(has(two, "secret"));

@@ -84,19 +84,20 @@ TEST_CASE("what does not fit is refused, what fits to the byte is not") {
   CHECK(!small.ok());
 }
 
-TEST_CASE("a key that went through hands and stores is read as the same") {
+TEST_CASE("a key may have any unused bits, as in serf, and each alphabet has its own decoder") {
   std::array<std::uint8_t, 8> memory{};
-  for (const char* text : {"+/8=", " +/8=\r\n", "-_8=", "-_8", "+/9=", "\"+/8=\"", "'+/8='\n", "+/\n8=\n"}) {
-    CAPTURE(text);
+  for (const char* text : {"+/8=", "+/9="}) {
     REQUIRE(base64_decode_key(text, memory) == 2u);
     CHECK((memory[0] == 0xfb && memory[1] == 0xff));
   }
-  for (const char* text : {"+", "+/8==8", "+/ 8", "+/8===", "+.8=", "Zm9vYmFyZm9v"}) {
-    CAPTURE(text);
-    CHECK(!base64_decode_key(text, memory));
+  for (const char* text : {"+", "+/8", "-_8=", "+/8==8", "+/ 8", "+===", "+.8=", "Zm9vYmFyZm9v"}) {
+    CHECK_MESSAGE(!base64_decode_key(text, memory), text);
   }
-  CHECK(base64_decode_key(" \n", memory) == 0u);
-  CHECK(base64_decode_key("Zm9vYmFy", memory) == 6u);
+  CHECK(base64url_decode("-_8", memory) == 2u);
+  CHECK(base64url_text(Bytes(memory).first(2)) == "-_8");
+  for (const char* text : {"-", "+/8", "-_8=", "-_ 8", "Zm9vYmFyZm9v"}) {
+    CHECK_MESSAGE(!base64url_decode(text, memory), text);
+  }
 }
 
 }  // namespace

@@ -4,58 +4,33 @@
 
 #include <string>
 
-namespace saved_text_test {
+#include "support/texts.h"
 
-using namespace shoal;
-
+namespace shoal::saved_text_test {
 namespace {
 
-/// Encodes ASCII `text` as UTF-16, in little-endian order if `little` is true.
-std::string wide(std::string_view text, bool little) {
-  std::string out;
-  for (const char c : text) {
-    if (!little) out += '\0';
-    out += c;
-    if (little) out += '\0';
+using namespace std::string_view_literals;
+
+TEST_CASE("a text loses only its byte order mark, even if it is damaged") {
+  for (const std::string_view text : {""sv, "a"sv, "secret\r"sv, "a\r\nb\r\n"sv, "# gr\xf6n\n"sv, "a\xef\xbb\xbf"sv,
+                                      "\0\0\0\0a\n"sv, "a\0\0\0\0"sv, "\x80\rx"sv}) {
+    CHECK(text_from_file(text).value() == text);
+    CHECK(text_from_file(std::string(kByteOrderMark).append(text)).value() == text);
   }
-  return out;
+}
+
+TEST_CASE("a file in another form gets an error that names the form") {
+  for (const test::RefusedForm& form : test::refused_forms("a = 1\nb = 2\n")) {
+    CHECK(test::contains(test::message_of(text_from_file(form.bytes)), form.cause));
+  }
+}
+
+TEST_CASE("a pasted character is named, and a letter of any alphabet is none") {
+  CHECK(pasted_character_in("a = \u201cb\u201d") == "a curly quote (U+201C); use a straight one");
+  CHECK(pasted_character_in("a\u00a0= 1") == "a no-break space (U+00A0); delete it");
+  CHECK(pasted_character_in("\u00e0\u200b") == "an invisible character (U+200B); delete it");
+  CHECK(pasted_character_in("'\u00e0' \u0416 \u2013 \xa0").empty());
 }
 
 }  // namespace
-
-TEST_CASE("plain text stays as it is, bytes that are no UTF-8 too") {
-  for (const std::string& text : {std::string(), std::string("a\r\nb\n"), std::string("a\0b", 3),
-                                  std::string("gr\xf6n\n"), std::string("\xc3\xbc"), std::string("a\rb\nc")}) {
-    CHECK(text_from_file(text) == text);
-  }
-}
-
-TEST_CASE("a byte-order mark goes, at the start and where files were put together") {
-  CHECK(text_from_file("\xef\xbb\xbf"
-                       "a = 1\n\xef\xbb\xbf"
-                       "b = 2\n") == "a = 1\nb = 2\n");
-  CHECK(text_from_file("\xef\xbb\xbf\xef\xbb\xbf") == "");
-  // Concatenating files leaves a byte-order mark only at the start of a line, so a mark elsewhere is kept.
-  CHECK(text_from_file("a\xef\xbb\xbf") == "a\xef\xbb\xbf");
-}
-
-TEST_CASE("UTF-16 is known by its mark, or by its zeros") {
-  CHECK(text_from_file("\xff\xfe" + wide("a = 1\r\n", true)) == "a = 1\r\n");
-  CHECK(text_from_file("\xfe\xff" + wide("a = 1\n", false)) == "a = 1\n");
-  CHECK(text_from_file(wide("[]", true)) == "[]");
-  CHECK(text_from_file(wide("[]", false)) == "[]");
-  CHECK(text_from_file(std::string("\xff\xfe\xfc\0\xac\x20\x3d\xd8\x1f\xdc", 10)) ==
-        "\xc3\xbc\xe2\x82\xac\xf0\x9f\x90\x9f");
-  CHECK(text_from_file(std::string("\xff\xfe\x3d\xd8"
-                                   "a\0",
-                                   6)) ==
-        "\xef\xbf\xbd"
-        "a");  // An unpaired surrogate becomes U+FFFD.
-  CHECK(text_from_file(std::string("\xff\xfe"
-                                   "a\0\n",
-                                   5)) == "a\n");  // The last code unit lacks its second byte.
-}
-
-TEST_CASE("carriage returns alone are line ends") { CHECK(text_from_file("a = 1\rb = 2\r") == "a = 1\nb = 2\n"); }
-
-}  // namespace saved_text_test
+}  // namespace shoal::saved_text_test

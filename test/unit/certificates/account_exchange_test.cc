@@ -49,7 +49,7 @@ std::string member(std::string_view json, std::string_view name) {
 
 std::string decoded(std::string_view jws, std::string_view name) {
   std::vector<std::uint8_t> bytes(jws.size());
-  bytes.resize(base64_decode_key(member(jws, name), bytes).value_or(0));
+  bytes.resize(base64url_decode(member(jws, name), bytes).value_or(0));
   return std::string(as_text(bytes));
 }
 

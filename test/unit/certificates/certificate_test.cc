@@ -98,6 +98,9 @@ TEST_CASE_FIXTURE(Files, "HAProxy gets the same text, however the files were put
     CHECK(outcome({text}) == whole);
   }
   for (const std::string& saved_key : test::saved_forms(key)) CHECK(outcome({leaf + authority, saved_key}) == whole);
+  for (const test::RefusedForm& form : test::refused_forms(key)) {
+    CHECK(test::contains(test::message_of(read_bundle({leaf + authority, form.bytes})), form.cause));
+  }
 }
 
 TEST_CASE_FIXTURE(Files, "A file that is cut off inside a block is refused, also inside its chain") {

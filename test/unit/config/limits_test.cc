@@ -83,11 +83,6 @@ TEST_CASE("strings and comments neither count towards a limit nor hide what foll
   CHECK(valid > 300);
 }
 
-TEST_CASE("typographic quotes do not carry a deep key past the limits") {
-  const std::string errors = errors_in_file("a = { b = \xe2\x80\x9c#\xe2\x80\x9d, c" + numbered(".c", 100) + " = 1 }");
-  CHECK(errors.starts_with("f:1: Error while parsing"));
-}
-
 TEST_CASE("a flood of mistakes gives a bounded report") {
   for (const char* pattern : {"k@ = 1\n", "haproxy.backend.b.k@ = 1\n", "haproxy.backend.b@.members = 'x'\n"}) {
     const std::string errors = errors_in_file(numbered(pattern, 1000));

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <string>
 
+#include "support/texts.h"
+
 namespace toml_loader_test {
 
 using namespace shoal::config;
@@ -188,26 +190,21 @@ TEST_CASE("values whose quotes a template or a hand got wrong mean the same") {
                                           "spot=true", "true"});
 }
 
-TEST_CASE("a file that an editor, Windows or a web page has had in its hands reads as the clean one") {
+TEST_CASE("a file from Windows reads as the clean one, and any other form is told its cause") {
   const std::string clean = "role = \"task\"\n[gossip]\njoin = [\"a\"]\n";
-  std::string wide = "\xff\xfe";
-  for (const char c : clean) (wide += c) += '\0';
-  std::string returns = clean, windows, curly, spaced;
-  for (char& c : returns) c = c == '\n' ? '\r' : c;
-  int quotes = 0;
-  for (const char c : clean) {
-    windows += c == '\n' ? "\r\n" : std::string(1, c);
-    curly += c != '"' ? std::string(1, c) : ++quotes % 2 == 1 ? "\xe2\x80\x9c" : "\xe2\x80\x9d";
-    spaced += c == ' ' ? "\xc2\xa0" : std::string(1, c);
-  }
-  for (const std::string& text :
-       {clean, "\xef\xbb\xbf" + clean, wide, returns, windows, curly, spaced, "```toml\n" + clean + "```\n"}) {
+  for (const std::string& text : test::saved_forms(clean)) {
     CAPTURE(text);
     const Read out = read(text);
     CHECK(out.problems.empty());
     REQUIRE(out.given.size() == 2);
     for (const Given& given : out.given) CHECK(given.words == Words{given.setting->key == "role" ? "task" : "a"});
   }
+  for (const test::RefusedForm& form : test::refused_forms(clean)) {
+    CHECK(test::contains(problem(form.bytes), form.cause));
+  }
+  CHECK(test::contains(problem("role = \u201ctask\u201d\n"), "the line has a curly quote (U+201C)"));
+  CHECK(test::contains(problem("role\u00a0= 'task'\n"), "the line has a no-break space"));
+  CHECK(test::contains(problem("```toml\n" + clean + "```\n"), "Markdown"));
 }
 
 TEST_CASE("a line that is no TOML is told how it is written, and a key in it is not repeated") {

@@ -178,14 +178,15 @@ TEST_CASE("names that go to others have their limits") {
 
 TEST_CASE("a key is taken as files and secret stores give it, and what is none says what it seems to be") {
   std::vector<std::uint8_t> key;
-  for (const char* text : {"AAECAwQFBgcICQoLDA0ODw==", " AAECAwQFBgcICQoLDA0ODw==\r\n", "\"AAECAwQFBgcICQoLDA0ODw==\"",
-                           "\xc2\xa0"
-                           "AAECAwQFBgcICQoLDA0ODw"}) {
+  for (const char* text :
+       {"AAECAwQFBgcICQoLDA0ODw==", " AAECAwQFBgcICQoLDA0ODw==\r\n", "\"AAECAwQFBgcICQoLDA0ODw==\""}) {
     CAPTURE(text);
     CHECK(read_key(text, key).empty());
     CHECK((key.size() == 16 && key[0] == 0 && key[15] == 15));
   }
-  CHECK(read_key("T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37", key).find("31 bytes") != std::string::npos);
+  CHECK(read_key("T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37==", key).find("31 bytes") != std::string::npos);
+  CHECK(read_key("\u00a0AAECAwQFBgcICQoLDA0ODw==", key).find("no-break space") != std::string::npos);
+  CHECK(read_key("AAECAwQFBgcICQoLDA0ODw", key).find("not base64") != std::string::npos);
   // The first of them is a key of 32 bytes, with its line end encoded once more.
   CHECK(read_key("VDlqbmNnbDltYkx1cytiYVRUYTdxN25QU1VyWHdiRGkyZGhidHFpcjM3cz0K", key).find("encoded twice") !=
         std::string::npos);

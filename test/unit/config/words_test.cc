@@ -39,12 +39,9 @@ TEST_CASE("a value that hands and tools have dressed up is the plain one") {
     const char *key, *said, *meant;
   } rows[] = {
       {"log.level", " INFO", "info"},
-      {"log.level", "warning", "warn"},
-      {"log.level", "Err", "error"},
       {"log.level", "inof", "inof"},
       {"gossip.profile", "LAN\r", "lan"},
       {"worker.restart", "on_failure", "on-failure"},
-      {"worker.restart", "no", "never"},
       {"task.adaptive_weight", "Yes", "true"},
       {"haproxy.dry_run", "0", "false"},
       {"worker.health", "False", "off"},
@@ -58,14 +55,26 @@ TEST_CASE("a value that hands and tools have dressed up is the plain one") {
       {"task.weight", "007", "7"},
       {"task.weight", "10,000", "10,000"},
       {"task.backend", "'web'\n", "web"},
-      {"task.backend", "\xe2\x80\x9cweb\xe2\x80\x9d", "web"},
-      {"node.name", "\xc2\xa0web 1\xe2\x80\x8b", "web 1"},
+      {"node.name", "web\u00a0of James\u2019", "web\u00a0of James\u2019"},
       {"node.name", "it's", "it's"},
       {"rpc.auth_key", " \"a secret\" \r\n", " \"a secret\" "},
   };
   for (const auto& row : rows) {
     CAPTURE(row.said);
     CHECK(tidied(row.key, {row.said}) == Words{row.meant});
+  }
+}
+
+TEST_CASE("a pasted character around a value is an error, because it would make another name") {
+  const struct {
+    const char *key, *said, *cause;
+  } rows[] = {
+      {"task.backend", "\u201cweb\u201d", "curly quote"},   {"node.name", "web 1\u200b", "U+200B"},
+      {"gossip.label", "\u00a0blue", "no-break space"},     {"node.tags", "version=\u2018v2\u2019", "curly quote"},
+      {"node.tags", "version\u00a0= v2", "no-break space"}, {"gossip.join", "a,\u00a0b", "no-break space"}};
+  for (const auto& row : rows) {
+    Words words = {row.said};
+    CHECK_MESSAGE(tidy_words(*find_setting(row.key), words).find(row.cause) != std::string::npos, row.said);
   }
 }
 

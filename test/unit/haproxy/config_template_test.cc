@@ -10,6 +10,7 @@
 
 #include "haproxy/config/config_reader.h"
 #include "haproxy/server_id.h"
+#include "support/texts.h"
 
 namespace shoal::haproxy::config_template_test {
 namespace {
@@ -135,9 +136,9 @@ TEST_CASE("Line ends and encodings are as people save them") {
                "backend web\n# shoal: servers")
             .render({}, no_options)
             .text == "backend web\n# shoal: servers\n");
-  std::string utf16 = "\xff\xfe";
-  for (const char c : std::string("backend web\n# shoal: servers\n")) utf16 += std::string(1, c) + '\0';
-  CHECK(parsed(utf16).render({}, no_options).text == "backend web\n# shoal: servers\n");
+  for (const test::RefusedForm& form : test::refused_forms("backend web\n# shoal: servers\n")) {
+    CHECK(test::contains(test::message_of(ConfigTemplate::parse(form.bytes, "shoal-")), form.cause));
+  }
 }
 
 TEST_CASE("A written file is read back, and rendered anew it is the same or has the new servers alone") {

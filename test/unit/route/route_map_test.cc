@@ -72,10 +72,13 @@ TEST_CASE("The map's file has the routes in force for HAProxy, and the table for
   CHECK(read(stored_file).damaged_lines == 0);
 }
 
-TEST_CASE("A map's file that an editor has saved gives the same table") {
+TEST_CASE("A map's file that an editor has saved gives the same table, or an error") {
   for (const std::string& text : test::saved_forms(stored_file)) {
     CAPTURE(text);
     CHECK(read(text).entries == stored_rows);
+  }
+  for (const test::RefusedForm& form : test::refused_forms(stored_file)) {
+    CHECK(test::contains(test::message_of(parse_map_file(form.bytes)), form.cause));
   }
 }
 

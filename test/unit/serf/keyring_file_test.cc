@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "support/texts.h"
 
 namespace shoal::serf::keyring_file_test {
 namespace {
@@ -54,16 +55,9 @@ TEST_CASE("all three key sizes, any spacing, and JSON's own spellings of a slash
   CHECK(escaped[0] == key(32, 0xff, -1));
 }
 
-TEST_CASE("a file that people, shells and secret stores have had in their hands means the same") {
-  const auto utf16 = [](std::string_view text) {
-    std::string out = "\xff\xfe";
-    for (const char c : text) (out += c) += '\0';
-    return out;
-  };
+TEST_CASE("a file from Windows, and one with a key on each line, mean the same") {
   for (const std::string& text :
-       {"\xef\xbb\xbf" + kTwo + "\r\n", utf16(kTwo), kA + "\n" + kB + "\n", "\"" + kA + "\"\n\"" + kB + "\"",
-        "[" + kA + "," + kB + "]", "['" + kA + "', '" + kB + "',]", "[\"" + kA + "\\n\", \" " + kB + "\r\n\"]",
-        kA.substr(0, 22) + ", //79_Pv6-fj39vX08_Lx8O_u7ezr6uno5-bl5OPi4eA"}) {
+       {"\xef\xbb\xbf" + kTwo + "\r\n", kA + "\r\n" + kB + "\r\n", "[\"" + kA + "\\n\", \"" + kB + "\"]"}) {
     const KeyList keys = good(text);
     REQUIRE(keys.size() == 2);
     CHECK(keys[0] == key(16, 0, 1));
@@ -78,43 +72,29 @@ TEST_CASE("a key that stands there twice counts once, and the first place counts
 }
 
 TEST_CASE("an error says where, what and what to do") {
-  const struct {
-    std::string text, where, what;
-  } rows[] = {
-      {"", "line 1 column 1", "there is no key"},
-      {"  \n  null", "line 2 column 3", "the key has 3 bytes"},
-      {"{\"keys\": []}", "line 1 column 1", "expected '['"},
-      {"key: " + kA, "line 1 column 1", "not base64"},
-      {kA + "]", "line 1 column 25", "expected a key"},
-      {"[]", "line 1 column 2", "the list has no key"},
-      {"[\n]\n", "line 2 column 1", "the list has no key"},
-      {"[", "line 1 column 2", "expected a key"},
-      {"[\"" + kA + "\"", "line 1 column 28", "expected ',' or ']'"},
-      {"[\"" + kA + "\",,]", "line 1 column 29", "expected a key"},
-      {"[\"" + kA + "\" \"" + kB + "\"]", "line 1 column 29", "expected ',' or ']'"},
-      {"[17]", "line 1 column 2", "the key has 1 bytes"},
-      {"[\n  \"" + kA + "\",\n  \"AAEC\"\n]", "line 3 column 3", "the key has 3 bytes"},
-      {"[\"\"]", "line 1 column 2", "the key has 0 bytes"},
-      {"[\"AAECAwQFBgcICQoLDA0ODw===\"]", "line 1 column 2", "not base64"},
-      {"[ \"AAECAwQFBgcICQoLDA0OD.==\"]", "line 1 column 3", "not base64"},
-      {"[\"" + kA, "line 1 column 2", "closing quote is missing"},
-      {"[\"" + kA + "\n]", "line 1 column 2", "closing quote is missing"},
-      {"[\"AAEC\\tAwQF\"]", "line 1 column 7", "unsupported escape sequence"},
-      {"[\"\\u00", "line 1 column 3", "unsupported escape sequence"},
-      {"[\"\\u1041\"]", "line 1 column 3", "unsupported escape sequence"},
-      {"[\"\\u00zz\"]", "line 1 column 3", "unsupported escape sequence"},
-      {"[\"\\", "line 1 column 3", "unsupported escape sequence"},
-      {kTwo + " x", "line 4 column 3", "unexpected text after the list"},
-      {kTwo + kTwo, "line 4 column 2", "unexpected text after the list"},
-      {"[\"" + std::string(257, 'A') + "\"]", "line 1 column 2", "the key is too long"},
-      {"\xef\xbb\xbf[]", "line 1 column 2", "the list has no key"},
+  const std::pair<std::string, const char*> rows[] = {
+      {"", "there is no key"},
+      {"\xef\xbb\xbf[\n]\n", "there is no key"},
+      {"null", "key number 1 has 3 bytes"},
+      {"{\"keys\": []}", "write a JSON list"},
+      {"[", "is not JSON"},
+      {"[\"" + kA, "is not JSON"},
+      {"['" + kA + "']", "is not JSON"},
+      {"[\"" + kA + "\",]", "is not JSON"},
+      {"[17]", "is not JSON"},
+      {kTwo + kTwo, "is not JSON"},
+      {"[\u201c" + kA + "\u201d]", "curly quote"},
+      {"[\"" + kA + "\", \"AAEC\"]", "key number 2 has 3 bytes"},
+      {kA + "\n" + kA.substr(0, 22), "key number 2 is not base64"},
+      {"[\"" + std::string(400, 'A') + "\"]", "key number 1 is not base64"},
   };
-  for (const auto& row : rows) {
-    const std::string said = problem(row.text);
-    CAPTURE(said);
-    CHECK(said.rfind("keyring file k.json " + row.where + ": ", 0) == 0);
-    CHECK(said.find(row.what) != std::string::npos);
-    CHECK(said.find("; ") != std::string::npos);  // The fix follows.
+  for (const auto& [text, what] : rows) {
+    const std::string said = problem(text);
+    CHECK_MESSAGE((said.starts_with("keyring file k.json: ") && test::contains(said, what)), said);
+    CHECK(test::contains(said, "; "));  // The fix follows.
+  }
+  for (const test::RefusedForm& form : test::refused_forms(kTwo)) {
+    CHECK(test::contains(problem(form.bytes), form.cause));
   }
 }
 
@@ -136,7 +116,7 @@ TEST_CASE("sixteen keys and 64 kB are read, more is refused") {
   std::string more(full.view());
   more.resize(more.size() - 2);
   more += ",\n  \"" + kA + "\"\n]";
-  CHECK(problem(more).find("line 18 column 3: more than 16 keys; remove") != std::string::npos);
+  CHECK(problem(more).find("key number 17 is one more than 16 keys; remove") != std::string::npos);
 
   CHECK(good(kTwo + std::string(kKeyringFileBytesMax - kTwo.size(), ' ')).size() == 2);
   CHECK(problem(kTwo + std::string(kKeyringFileBytesMax + 1 - kTwo.size(), ' ')).find("larger than 65536") !=

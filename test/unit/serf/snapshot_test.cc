@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/rng.h"
+#include "support/texts.h"
 
 namespace shoal::serf::snapshot_test {
 namespace {
@@ -54,13 +55,8 @@ TEST_CASE("a file is replayed in order: the last word about each member and each
 
 TEST_CASE("a file that an editor has saved in its own way loses nothing, and is written anew") {
   const Names all = nodes(replayed(kFile));
-  std::string windows, wide = "\xff\xfe", big = "\xfe\xff";
-  for (const char c : kFile) {
-    windows += c == '\n' ? "\r\n" : std::string(1, c);
-    (wide += c) += '\0';
-    (big += '\0') += c;
-  }
-  for (const std::string& text : {windows, wide, big, "\xef\xbb\xbf" + std::string(kFile), "\xef\xbb\xbf" + windows,
+  const std::string windows = test::with_line_ends(kFile, "\r\n");
+  for (const std::string& text : {windows, "\xef\xbb\xbf" + std::string(kFile), "\xef\xbb\xbf" + windows,
                                   std::string(kFile) + std::string(4096, '\0')}) {
     const SnapshotReplay replay = replayed(text);
     CHECK(nodes(replay) == all);

@@ -116,9 +116,6 @@ TEST_CASE("A damaged file gives the servers before the damage, and one that an e
   CHECK(count(text.substr(0, text.find("web-1"))) == 0);
   CHECK(count(text + std::string(100, '\0')) == 3);
   CHECK(count("\xef\xbb\xbf" + text) == 3);
-  std::string wide = "\xff\xfe";
-  for (const char c : text) (wide += c) += '\0';
-  CHECK(count(wide) == 3);
 }
 
 TEST_CASE("A remembered server is in rotation before gossip has found anybody, once its place has answered") {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "pair.h"
+#include "support/texts.h"
 
 namespace shoal::tls::credentials_test {
 namespace {
@@ -35,6 +36,10 @@ TEST_CASE("a file as Windows saves it") {
   for (const char c : saved.ca.content) text += c == '\n' ? std::string("\r\n") : std::string(1, c);
   saved.ca.content = text;
   CHECK(wrong(saved) == "");
+  for (const test::RefusedForm& form : test::refused_forms(files().ca.content)) {
+    saved.ca.content = form.bytes;
+    CHECK(test::contains(wrong(saved), form.cause));
+  }
 }
 
 TEST_CASE("a file that cannot be used is named, with what is wrong") {

@@ -40,7 +40,7 @@ std::size_t copy_pages(const Ledger& from, Ledger& to, std::uint64_t change = 0)
 TEST_CASE("the ledger's file of the first release is read, however an editor has saved it") {
   std::vector<std::string> forms = test::saved_forms(first_file);
   forms.push_back(first_file);
-  forms.push_back(first_file + "\xef\xbb\xbf" + first_file);
+  forms.push_back(first_file + first_file);
   for (const std::string& form : forms) {
     CAPTURE(form);
     Ledger ledger;
@@ -48,6 +48,12 @@ TEST_CASE("the ledger's file of the first release is read, however an editor has
     CHECK(ledger.is_revoked(kRevokedId));
     CHECK_FALSE(ledger.is_revoked(kValidId));
     CHECK(ledger.file_text() == first_file);
+  }
+}
+
+TEST_CASE("a ledger's file in another form is an error, because its revocations would be lost") {
+  for (const test::RefusedForm& form : test::refused_forms(first_file)) {
+    CHECK(test::contains(test::message_of(Ledger().load(form.bytes, kToday)), form.cause));
   }
 }
 

@@ -7,6 +7,7 @@
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/certificates/acme/acme_dir.h"
 #include "app/proxy/haproxy/proxy_files.h"
+#include "base/ascii.h"
 #include "base/hash.h"
 #include "base/utc.h"
 #include "certificates/certificate_intake.h"
@@ -32,9 +33,7 @@ constexpr Duration kRefusedRetry = 30s;
 constexpr std::size_t kHashDigits = 16;
 
 std::string hash_text(std::string_view text) {
-  std::array<char, kHashDigits> digits{};
-  std::to_chars(digits.data(), digits.data() + digits.size(), hash64(as_bytes(text)) | std::uint64_t{1} << 63, 16);
-  return {digits.data(), digits.size()};
+  return hex_text(hash64(as_bytes(text)) | std::uint64_t{1} << 63, kHashDigits);
 }
 
 /// Returns the copies that a starting HAProxy would open.

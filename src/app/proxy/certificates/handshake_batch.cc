@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "app/common/system_roots.h"
+#include "base/saved_text.h"
 #include "certificates/handshake/handshake_book.h"
 #include "config/private_ranges.h"
 #include "proxy/proxy_config.h"
@@ -51,7 +52,9 @@ std::string add_roots_of(const std::string& path, std::string& roots) {
   if (!file.ok()) return file.error().message;
   const std::string certificates = certificates::certificates_in(file.value());
   roots += certificates;
-  return certificates.empty() ? path + " holds no certificate" : std::string();
+  if (!certificates.empty()) return {};
+  const Result<std::string_view> text = text_from_file(file.value());
+  return path + " " + (text.ok() ? "holds no certificate" : text.error().message);
 }
 
 std::string HandshakeBatch::run(const config::Config& config,

@@ -40,7 +40,7 @@ void LinesCheck::start(const proxy::Lines& lines, const proxy::Backends& backend
     if (answer.status == 0) return done({parsed.ok() ? "" : "the configuration " + parsed.error().message});
     const std::string alerts =
         files_.with_real_names(haproxy::summarize_alerts(answer.output, path, "haproxy.cfg", {}));
-    const std::string_view line = config::trimmed(haproxy::line_named_in(answer.output, path, text));
+    const std::string_view line = trimmed(haproxy::line_named_in(answer.output, path, text));
     done({"HAProxy refuses " + (line.empty() ? "them" : config::in_quotes(line)) + ": " +
               (alerts.empty() ? answer.output.substr(0, answer.output.find('\n')) : alerts),
           haproxy::backend_around(text, line)});

@@ -30,7 +30,7 @@ void look_up_in_hosts_file(config::AuthServer& server) {
     line = take_until(line, '#');
     const std::optional<IpAddress> address = IpAddress::parse(take_word(line));
     while (!line.empty()) {
-      if (config::lowered(take_word(line)) != server.host) continue;
+      if (lowered(take_word(line)) != server.host) continue;
       server.needs_dns = false;
       std::optional<IpAddress>& listed = address && address->is_v4() ? server.listed_v4 : server.listed_v6;
       if (!listed) listed = address;
@@ -52,8 +52,9 @@ bool complete_scheme(const std::string& name, const config::Proxy& settings, con
     if (server.ca_file.empty()) return true;
     const Result<std::string> roots = reactor::read_file(server.ca_file, kInputFileSizeMax);
     if (!roots.ok()) return close(roots.error().message);
-    return roots.value().find("-----END CERTIFICATE-----") != std::string::npos ||
-           close(server.ca_file + " has no certificate; give a PEM file");
+    if (roots.value().find("-----END CERTIFICATE-----") != std::string::npos) return true;
+    const Result<std::string_view> text = text_from_file(roots.value());
+    return close(server.ca_file + " " + (text.ok() ? "has no certificate; give a PEM file" : text.error().message));
   }
   if (scheme.users_file.empty()) return true;
   const Result<std::string> text = reactor::read_file(scheme.users_file, kInputFileSizeMax);
@@ -79,9 +80,10 @@ void read_pages(const std::string& directory, ReadInputs& out) {
     const Result<std::string> bytes = reactor::read_file(path, kInputFileSizeMax);
     if (!bytes.ok() && bytes.error().code == ENOENT) continue;
     has_any = true;
-    std::string html = bytes.ok() ? text_from_file(bytes.value()) : "";
-    if (!bytes.ok()) {
-      report(bytes.error().message);
+    const Result<std::string_view> text = bytes.ok() ? text_from_file(bytes.value()) : bytes.error();
+    std::string html(text.ok() ? text.value() : "");
+    if (!text.ok()) {
+      report((bytes.ok() ? path + " " : "") + text.error().message);
     } else if (html.empty() || html.find('\0') != std::string::npos) {
       report(path + " is empty or not text; save the page as UTF-8");
     } else if (html.size() > proxy::kPageSizeMax) {

@@ -235,8 +235,8 @@ def test_options_apply_exactly_once_while_haproxy_reloads(scene):
 def test_error_pages_replace_the_proxys_own_answers(scene):
     pages = scene.path("pages")
     os.mkdir(pages)
-    for name, data in (("404", b"\xef\xbb\xbf<p>100% lost</p>"), ("403", "<p>no</p>".encode("utf-16")),
-                       ("502", b"<p>broken</p>"), ("504", b"x" * 60000)):
+    for name, data in (("404", b"\xef\xbb\xbf<p>100% lost</p>"), ("403", b"<p>no</p>"),
+                       ("500", "<p>no</p>".encode("utf-16")), ("502", b"<p>broken</p>"), ("504", b"x" * 60000)):
         with open(f"{pages}/{name}.html", "wb") as f:
             f.write(data)
     proxy = Proxy(scene, more={"proxy": {"error_pages": pages}})
@@ -245,6 +245,7 @@ def test_error_pages_replace_the_proxys_own_answers(scene):
         answer = proxy.client.get(url)
         check((answer.status, answer.body) == wanted and "text/html" in answer.headers["Content-Type"], answer)
     doctor.wait_for(proxy, "504.html is larger than 48 KiB")
+    doctor.wait_for(proxy, "500.html is not UTF-8")
     code, out, errors = said("config", "check", "-c", proxy.config)
     check(code != 0 and "504.html" in out + errors, f"config check says {out} {errors}")
     with open(f"{pages}/404.html", "w", encoding="utf-8") as f:

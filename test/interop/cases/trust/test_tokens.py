@@ -72,7 +72,6 @@ def test_a_token_works_from_a_file_as_people_save_it_and_no_child_inherits_it(sc
     proxy = TokenProxy(scene)
     token = proxy.token(f"--route {APP}")
     files = {"windows": f"\ufeff{token.text}\r\n".encode(),
-             "powershell": f"{token.text}\r\n".encode("utf-16"),
              "mail": "\r\n".join(textwrap.wrap(token.text, 60, break_on_hyphens=False)).encode(),
              "dotenv": f"SHOAL_TOKEN={token.text}\n".encode(),
              "profile": f'export SHOAL_TOKEN="{token.text}"\n'.encode()}
