@@ -53,8 +53,8 @@ TEST_CASE("a JSON array of strings is read exactly") {
 TEST_CASE("splitting keeps empty parts, trimming takes space off both ends") {
   CHECK(split("a,,b", ',') == std::vector<std::string_view>{"a", "", "b"});
   CHECK(split("", ',') == std::vector<std::string_view>{""});
-  CHECK(trimmed(" \t a b \n") == "a b");
-  CHECK(trimmed("  ").empty());
+  CHECK(shoal::trimmed(" \t a b \n") == "a b");
+  CHECK(shoal::trimmed("  ").empty());
   CHECK(has_control_bytes("a\x7f"));
   CHECK_FALSE(has_control_bytes("a b ü"));
 }

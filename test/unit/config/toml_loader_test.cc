@@ -192,19 +192,19 @@ TEST_CASE("values whose quotes a template or a hand got wrong mean the same") {
 
 TEST_CASE("a file from Windows reads as the clean one, and any other form is told its cause") {
   const std::string clean = "role = \"task\"\n[gossip]\njoin = [\"a\"]\n";
-  for (const std::string& text : test::saved_forms(clean)) {
+  for (const std::string& text : shoal::test::saved_forms(clean)) {
     CAPTURE(text);
     const Read out = read(text);
     CHECK(out.problems.empty());
     REQUIRE(out.given.size() == 2);
     for (const Given& given : out.given) CHECK(given.words == Words{given.setting->key == "role" ? "task" : "a"});
   }
-  for (const test::RefusedForm& form : test::refused_forms(clean)) {
-    CHECK(test::contains(problem(form.bytes), form.cause));
+  for (const shoal::test::RefusedForm& form : shoal::test::refused_forms(clean)) {
+    CHECK(shoal::test::contains(problem(form.bytes), form.cause));
   }
-  CHECK(test::contains(problem("role = \u201ctask\u201d\n"), "the line has a curly quote (U+201C)"));
-  CHECK(test::contains(problem("role\u00a0= 'task'\n"), "the line has a no-break space"));
-  CHECK(test::contains(problem("```toml\n" + clean + "```\n"), "Markdown"));
+  CHECK(shoal::test::contains(problem("role = \u201ctask\u201d\n"), "the line has a curly quote (U+201C)"));
+  CHECK(shoal::test::contains(problem("role\u00a0= 'task'\n"), "the line has a no-break space"));
+  CHECK(shoal::test::contains(problem("```toml\n" + clean + "```\n"), "Markdown"));
 }
 
 TEST_CASE("a line that is no TOML is told how it is written, and a key in it is not repeated") {
