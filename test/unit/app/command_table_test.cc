@@ -418,7 +418,7 @@ TEST_CASE("help names every flag of a role and none of the other") {
 static Words arguments_in(std::string_view example) {
   Words out;
   take_word(example);
-  while (!(example = trimmed(example)).empty() && example.find_first_of("#<>|&\\") != 0) {
+  while (!(example = shoal::trimmed(example)).empty() && example.find_first_of("#<>|&\\") != 0) {
     const bool is_quoted = example[0] == '\'' || example[0] == '"';
     out.emplace_back(take_word(example, is_quoted ? example.substr(0, 1) : " "));
     if (is_quoted) example.remove_prefix(1);
