@@ -52,7 +52,7 @@ bool has_root_taken_over(std::uint16_t gossip_port) {
 
 std::uint16_t loopback_port_of(const config::Seed& seed) {
   if (seed.kind == config::Seed::Kind::kAddress) return seed.address.addr.is_loopback() ? seed.address.port : 0;
-  return seed.kind == config::Seed::Kind::kHost && config::lowered(seed.host) == "localhost" ? seed.port : 0;
+  return seed.kind == config::Seed::Kind::kHost && lowered(seed.host) == "localhost" ? seed.port : 0;
 }
 
 }  // namespace
