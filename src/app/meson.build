@@ -19,10 +19,10 @@ app_dep = declare_dependency(link_with: app_lib, compile_args: app_root, depende
 if is_static
   link_map = meson.current_build_dir() / 'shoal.map'
   release_link_args = lto_link_args + ['-Wl,-Map=' + link_map]
-  order = []
-  if get_option('link_order') != ''  # packaging/release/build makes one.
-    order = files(get_option('link_order'))
-    release_link_args += '-Wl,-T,' + get_option('link_order')
+  # The link order halves the resident memory. mold cannot read such a script.
+  order = files('link_order.ld')
+  if cpp.get_linker_id() in ['ld.bfd', 'ld.lld']
+    release_link_args += '-Wl,-T,' + meson.current_source_dir() / 'link_order.ld'
   endif
   if host_machine.cpu_family() == 'x86_64' and cc.get_define('DT_RELR', prefix: '#include <elf.h>') != ''
     release_link_args += '-Wl,-z,pack-relative-relocs'  # 170 kB less to read at the start. Needs glibc 2.36.

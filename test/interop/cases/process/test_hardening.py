@@ -11,9 +11,10 @@ from rig.platforms.release_program import releases
 
 FLAGS = {"amd64": "-fcf-protection=full", "arm64": "-mbranch-protection=standard"}
 LANDING_PAD = {"amd64": "endbr64", "arm64": "paciasp"}
-# docs/benchmarks.md promises about 4 MiB of resident memory. A release has 1.6 MiB of its binary resident in addition
-# to its private memory, so the private limits leave room for that.
-PRIVATE_MIB, RESIDENT_MIB = {"task": 1.25, "sidecar": 2.25}, 4
+# docs/benchmarks.md promises about 4 MiB of resident memory, of which 1.7 MiB are pages of the binary. Each function
+# that is newer than the link order can add 64 KiB. The default leaves room for eight, and a release leaves none.
+PRIVATE_MIB = {"task": 1.25, "sidecar": 2.25}
+RESIDENT_MIB = float(os.environ.get("SHOAL_TEST_RESIDENT_MIB", 4.5))
 CALL = re.compile(r"\t(?:call|bl)\s+(?:0x)?([0-9a-f]+)")
 INSPECTED = ("shoal::reactor::spawn", "shoal::assertion_failed", "shoal::swim::Core::send_sealed")
 
@@ -99,11 +100,9 @@ def test_the_release_is_within_its_budget_of_size_and_memory(scene):
     for role, mib in memory_mib(scene, program, 0, private_kib).items():
         scene.say(f"{role}: {mib:.2f} MiB private")
         check(mib <= PRIVATE_MIB[role], f"the {role} has {mib:.2f} MiB of private memory")
-    # The resident size depends on the order of functions in the binary. Its limit therefore applies only to a binary
-    # that packaging/release/build has linked with the section that test/bench/order defines.
-    is_ordered = ".text.used" in releases()[0].tool("readelf", "--wide", "--sections", SHOAL)
-    starts = [memory_mib(scene, program, number + 1, resident_kib) for number in range(3 if is_ordered else 1)]
+    starts = [memory_mib(scene, program, number + 1, resident_kib) for number in range(3)]
     for role in PRIVATE_MIB:
         mib = statistics.median(start[role] for start in starts)
         scene.say(f"{role}: {mib:.2f} MiB resident")
-        check(mib < RESIDENT_MIB or not is_ordered, f"the {role} has {mib:.2f} MiB of resident memory")
+        check(mib < RESIDENT_MIB, f"the {role} has {mib:.2f} MiB of resident memory; if new code has outdated the link "
+                                  "order, run `test/bench/order BUILD src/app/link_order.ld`")
