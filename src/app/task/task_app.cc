@@ -288,7 +288,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     } else {
       const Result<void> done = steer(*wanted, query.source.view());
       answer.accepted = done.ok();
-      if (!done.ok()) answer.reason_text.assign_cut(done.error().message);
+      if (!done.ok()) {
+        answer.reason_text.assign_cut(done.error().message);
+        answer.refusal = done.error().kind;
+      }
     }
     std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
     gossip_.answer(ref, announce::encode(answer, memory));
