@@ -4,7 +4,7 @@ project('shoal', 'c', 'cpp',
   meson_version: '>=1.0.0',
   default_options: ['cpp_std=c++20', 'c_std=c11', 'buildtype=debugoptimized', 'warning_level=3', 'b_pie=true',
     # Reading headers is most of what compiling a file costs, so the files of a target are compiled together. Their
-    # file-local names must differ. test/lint compiles each file alone, which finds one that forgets an include.
+    # file-local names must differ. test/tidy/lint compiles each file alone, which finds one that forgets an include.
     'unity=on', 'unity_size=20'])
 
 fs = import('fs')

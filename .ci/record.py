@@ -96,7 +96,7 @@ def write(part: str, commit: str, row: Row) -> None:
 
 
 def check(parts: list[str]) -> int:
-    """Prints a summary in the form of test/count.py, and returns the exit status."""
+    """Prints a summary in the form of test/setup/count.py, and returns the exit status."""
     recorded = load()
     rows = {part: recorded.get(part, Row()) for part in parts}
     for result, words in (("failed", "has failed in"), ("pending", "has yet to run")):

@@ -15,15 +15,14 @@ ARG SHOAL=compiled
 FROM --platform=${BUILDPLATFORM:-linux/amd64} debian:bookworm-slim AS build
 ARG TARGETARCH
 WORKDIR /src
-COPY test/packages.sh test/
-COPY packaging/aarch64-linux-gnu.cross packaging/
-COPY packaging/release/mbedtls packaging/release/
-RUN set -eu; . test/packages.sh; \
+COPY test/setup/packages.sh test/setup/
+COPY packaging/release/aarch64-linux-gnu.cross packaging/release/mbedtls packaging/release/
+RUN set -eu; . test/setup/packages.sh; \
     here=$(dpkg --print-architecture); packages=$BUILD_PACKAGES; cross=""; \
     case "$here/${TARGETARCH:-$here}" in \
       "$here/$here") ;; \
       amd64/arm64) \
-        dpkg --add-architecture arm64; cross="--cross-file packaging/aarch64-linux-gnu.cross"; \
+        dpkg --add-architecture arm64; cross="--cross-file packaging/release/aarch64-linux-gnu.cross"; \
         packages="$(echo " $BUILD_PACKAGES" | sed -E 's/ (\S+-dev)/ \1:arm64/g') g++-aarch64-linux-gnu pkgconf:arm64" ;; \
       *) echo "from $here no $TARGETARCH can be compiled; emulate it: --build-arg BUILDPLATFORM=linux/$TARGETARCH"; exit 1 ;; \
     esac; \

@@ -17,8 +17,8 @@ executable('shoal-counted', '../src/main.cc', 'support/allocation_log.cc', impli
 if fs.exists('tidy/meson.build')
   subdir('tidy')
 endif
-# 'own_declarations.cc' is for clang-tidy: test/lint compiles it.
-test('install', find_program('/usr/bin/python3', 'python3'), args: [files('install_test.py'), meson.project_build_root()],
+# 'tidy/own_declarations.cc' is for clang-tidy: test/tidy/lint compiles it.
+test('install', find_program('/usr/bin/python3', 'python3'), args: [files('package/install_test.py'), meson.project_build_root()],
   depends: shoal, suite: 'tidy', timeout: 60)
-test('gate', find_program('/usr/bin/python3', 'python3'), args: ['-B', files('gate_test.py')], suite: 'tidy', timeout: 120)
-test('ci', find_program('/usr/bin/python3', 'python3'), args: ['-B', files('ci_test.py')], suite: 'tidy', timeout: 120)
+test('gate', find_program('/usr/bin/python3', 'python3'), args: ['-B', files('tidy/gate_test.py')], suite: 'tidy', timeout: 120)
+test('ci', find_program('/usr/bin/python3', 'python3'), args: ['-B', files('tidy/ci_test.py')], suite: 'tidy', timeout: 120)

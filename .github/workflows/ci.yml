@@ -44,7 +44,7 @@ jobs:
             /var/cache/shoal-tests/released
           key: ci-${{ github.sha }}
           restore-keys: ci-
-      - uses: mamba-org/setup-micromamba@v2  # test/tools installs programs with micromamba.
+      - uses: mamba-org/setup-micromamba@v2  # test/setup/tools installs programs with micromamba.
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -1,4 +1,4 @@
-// Exports the table of commands as JSON, from which packaging/generate builds the shell completions.
+// Exports the table of commands as JSON, from which packaging/help/generate builds the shell completions.
 #pragma once
 
 #include <string>

@@ -3,8 +3,10 @@
 
     SHOAL_BIN=PROGRAM offer.py LOG.MD > test/vectors/released/COMMIT.json
 
-PROGRAM is the released executable, which test/released builds. LOG.MD is that commit's docs/reference/log.md, and its
-metrics.md must be in the same directory. Everything else is recorded by running the program: its settings, help and
+PROGRAM is the released executable, which test/setup/last-release builds. LOG.MD is that commit's docs/reference/log.md,
+and its metrics.md must be in the same directory.
+
+Everything else is recorded by running the program: its settings, help and
 exit codes, and the responses of live tasks and sidecars. Each file is written once, at the time of its release. The
 script needs HAProxy, etcd, lego and Pebble, and permission to create a network namespace.
 

@@ -18,7 +18,7 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 RETRIES_MAX = 2  # More failures than this are no accident.
-sys.path[:0] = [HERE, os.path.dirname(HERE)]
+sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "setup")]
 sys.dont_write_bytecode = False  # Otherwise each test's process compiles the rig again.
 BUILT = [os.path.join(HERE, "../..", build, "src/app/shoal") for build in ("build-quick", "build")]
 # The rig reads the variable when it is imported.
@@ -106,7 +106,7 @@ class Run:
 def provide_released_programs():
     """Without the history, as in a tarball, there are none, and the tests that need them are skipped."""
     if "SHOAL_TEST_RELEASED" not in os.environ and os.path.exists(os.path.join(rig.ROOT, ".git")):
-        built = subprocess.run([os.path.join(rig.ROOT, "test", "released")], stdout=subprocess.PIPE, text=True,
+        built = subprocess.run([os.path.join(rig.ROOT, "test/setup/last-release")], stdout=subprocess.PIPE, text=True,
                                check=True)
         os.environ["SHOAL_TEST_RELEASED"] = built.stdout.splitlines()[-1]
 
@@ -114,7 +114,7 @@ def provide_released_programs():
 def provide_tools(tests):
     """A set that cannot be had is left out, and the tests that need it are skipped."""
     for name in sorted({name for test in tests for name in tools.needed_by(sys.modules[test.__module__])}):
-        made = subprocess.run([os.path.join(rig.ROOT, "test", "tools"), name], stdout=subprocess.PIPE, text=True,
+        made = subprocess.run([os.path.join(rig.ROOT, "test/setup/tools"), name], stdout=subprocess.PIPE, text=True,
                               check=False)
         if made.returncode == 0:
             os.environ[tools.variable_of(name)] = made.stdout.strip()

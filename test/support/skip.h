@@ -8,8 +8,8 @@
 
 namespace shoal {
 
-/// Prints a line that makes test/count.py count the current test case as skipped. doctest itself cannot skip a test
-/// that has already started.
+/// Prints a line that makes test/setup/count.py count the current test case as skipped. doctest itself cannot skip a
+/// test that has already started.
 inline void skip_test(const std::string& reason) {
   std::printf("SKIP\t%s\t%s\n", doctest::getContextOptions()->currentTest->m_name, reason.c_str());
 }

@@ -1,5 +1,5 @@
 // `shoal help` prints the help text. The hidden command `shoal __commands` lists all commands as JSON for the script
-// packaging/generate.
+// packaging/help/generate.
 #pragma once
 
 #include <string>

@@ -3,8 +3,8 @@
 // rollback, whereas setting 0% before a version is deployed is not.
 //
 // A sidecar that sees the rule being set takes the census (lists the running versions) at once. A sidecar that starts
-// later normally receives the memory along with the rule. If a stored rule has no memory, the sidecar lists the versions that
-// it finds.
+// later normally receives the memory along with the rule. If a stored rule has no memory, the sidecar lists the
+// versions that it finds.
 #pragma once
 
 #include <cstdint>

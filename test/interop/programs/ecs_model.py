@@ -1,7 +1,7 @@
 """Validates ECS task definitions against botocore's model of the ECS API.
 
 Reads a JSON list of definitions from stdin, and prints a list of problems for each definition. Run it with the Python
-environment that `test/tools terraform` installs."""
+environment that `test/setup/tools terraform` installs."""
 import json
 import sys
 

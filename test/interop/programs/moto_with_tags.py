@@ -1,6 +1,6 @@
 """Runs moto's mock AWS server, adding the call ListTagsForResource, which it lacks for Application Auto Scaling.
 
-Run `test/tools terraform` first to install moto."""
+Run `test/setup/tools terraform` first to install moto."""
 from moto.applicationautoscaling.responses import ApplicationAutoScalingResponse
 from moto.server import main
 

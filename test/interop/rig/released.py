@@ -1,4 +1,4 @@
-"""Finds and starts the binaries of earlier shoal releases, which the script test/released builds."""
+"""Finds and starts the binaries of earlier shoal releases, which the script test/setup/last-release builds."""
 import os
 
 from rig import Skip

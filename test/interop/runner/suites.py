@@ -29,9 +29,10 @@ SUBJECTS = {
     "sanitized": "events gossip_rules hostile serf_rules snapshot",
     # These need the static binaries for both architectures.
     "release": "crash hardening image pid1",
-    # These run deployment platforms' own tools, which need root and are installed by test/tools.
+    # These run deployment platforms' own tools, which need root and are installed by test/setup/tools.
     "platforms": "compose distroless platform_files terraform",
-    # These run programs that Debian lacks, behind or beside the proxy. test/tools gets them from conda-forge and npm.
+    # These run programs that Debian lacks, behind or beside the proxy. test/setup/tools gets them from conda-forge and
+    # npm.
     "third-party": "oauth2_proxy reference_auth socketio",
     "long-platforms": "compose_long kubernetes nomad terraform_apply",
 }

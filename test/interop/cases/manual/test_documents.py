@@ -26,7 +26,7 @@ def unit_tests(name):
 
 @test(seconds=20)
 def test_the_tests_that_the_compatibility_table_names_exist(scene):
-    with open(os.path.join(ROOT, "test", "serf-traps.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "test", "docs", "serf-traps.md"), encoding="utf-8") as f:
         text = f.read()
     named = [n for n in re.findall(r"`([a-z_]+(?:/[a-z_]+)?): ([^`]+)`", text) if n != ("file", "name")]
     check(len(named) > 60, f"only {len(named)} tests are named")
@@ -61,9 +61,9 @@ def test_every_example_of_a_grpc_service_speaks_http2(scene):
 
 @test(seconds=20)
 def test_the_readme_installs_the_packages_that_ci_builds_with(scene):
-    needed = re.search(r'(?m)^BUILD_PACKAGES="([^"]+)"', documents.text_of("test/packages.sh"))[1].split()
+    needed = re.search(r'(?m)^BUILD_PACKAGES="([^"]+)"', documents.text_of("test/setup/packages.sh"))[1].split()
     named = re.search(r"apt-get install (.+)", documents.text_of("README.md").replace("\\\n", ""))[1].split()
-    check(set(named) == {*needed, "haproxy", "curl"}, f"README.md and test/packages.sh differ: {named}, {needed}")
+    check(set(named) == {*needed, "haproxy", "curl"}, f"README.md and test/setup/packages.sh differ: {named}, {needed}")
 
 
 @test(seconds=60)

@@ -57,7 +57,8 @@ def install_prebuilt(engine, project, release):
     commands = re.search(r"(?m)^RUN (meson .*)", text_of(f"{EXAMPLE}/Dockerfile"))[1]
     commands = re.sub(r" (/build|/image)\b", rf" {stage}\1", commands)
     if release.emulator:
-        commands = commands.replace("meson setup", f"meson setup --cross-file {ROOT}/packaging/aarch64-linux-gnu.cross")
+        cross = f"{ROOT}/packaging/release/aarch64-linux-gnu.cross"
+        commands = commands.replace("meson setup", f"meson setup --cross-file {cross}")
     engine.run_block(commands, folder=project)
     return stage
 
@@ -151,6 +152,6 @@ def test_the_distroless_example_compiles_shoal_and_serves_with_gossip_and_with_e
 def test_the_distroless_guide_shows_the_examples_settings_and_its_image_installs_the_builds_packages(scene):
     settings = pathlib.Path(ROOT, EXAMPLE, "shoal.toml").read_text(encoding="ascii")
     check(f"```toml\n{settings}```" in text_of("docs/distroless.md"), "the guide shows other settings")
-    needed = re.search(r'(?m)^BUILD_PACKAGES="([^"]+)"', text_of("test/packages.sh"))[1].split()
+    needed = re.search(r'(?m)^BUILD_PACKAGES="([^"]+)"', text_of("test/setup/packages.sh"))[1].split()
     named = re.search(r"--no-install-recommends (.+)", text_of(f"{EXAMPLE}/Dockerfile").replace("\\\n", ""))[1].split()
     check(set(named) == set(needed), f"the Dockerfile installs {named}, but the build needs {needed}")

@@ -152,7 +152,7 @@ def test_image_holds_these_files_and_refuses_programs_that_could_not_run_in_it(s
 
 @test(seconds=30)
 def test_image_holds_the_notices_and_licences_of_all_that_is_linked_into_its_program(scene):
-    with open(os.path.join(ROOT, "test", "packages.sh"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "test", "setup", "packages.sh"), encoding="utf-8") as f:
         wanted = set(re.findall(r"\S+-dev\b", re.search(r'BUILD_PACKAGES="([^"]*)"', f.read()).group(1)))
     wanted |= {"libc6-dev", "libgcc-dev", "libstdc++-dev"}  # With the compiler.
     for architecture, program in static_programs().items():

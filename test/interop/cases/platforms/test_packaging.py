@@ -9,8 +9,9 @@ import subprocess
 from rig import PYTHON, ROOT, SHOAL, check, own_run_directory, test, toml_text, wait_until
 
 PACKAGING = os.path.join(ROOT, "packaging")
+HELP = os.path.join(PACKAGING, "help")
 GENERATED = ("man/shoal.1", "man/shoal.toml.5", "completion/shoal.bash", "completion/shoal.zsh",
-             "completion/shoal.fish", "../docs/reference/commands.md", "../docs/reference/settings.md")
+             "completion/shoal.fish", "../../docs/reference/commands.md", "../../docs/reference/settings.md")
 UNITS = ("shoal-proxy.service", "shoal-sidecar.service", "shoal-task@.service")
 
 
@@ -20,22 +21,20 @@ def shoal(*words):
 
 @test(seconds=20)
 def test_man_pages_completion_and_settings_are_those_of_the_program(scene):
-    os.mkdir(scene.path("packaging"))
-    subprocess.run([PYTHON, os.path.join(PACKAGING, "generate"), "--program", SHOAL, "--into", scene.path("packaging")],
-                   check=True, timeout=15)
-    made = scene.path("packaging")
+    made = scene.path("packaging/help")
+    subprocess.run([PYTHON, os.path.join(HELP, "generate"), "--program", SHOAL, "--into", made], check=True, timeout=15)
     old = [name for name in GENERATED
-           if not filecmp.cmp(os.path.join(PACKAGING, name), os.path.join(made, name), shallow=False)]
-    check(not old, f"run packaging/generate --program SHOAL: {old} are not what it writes")
+           if not filecmp.cmp(os.path.join(HELP, name), os.path.join(made, name), shallow=False)]
+    check(not old, f"run packaging/help/generate --program SHOAL: {old} are not what it writes")
     for page in GENERATED[:2]:
-        lint = subprocess.run(["groff", "-man", "-ww", "-z", "-Tutf8", "-k", os.path.join(PACKAGING, page)],
+        lint = subprocess.run(["groff", "-man", "-ww", "-z", "-Tutf8", "-k", os.path.join(HELP, page)],
                               capture_output=True, text=True, check=False, timeout=10)
         check(lint.returncode == 0 and not lint.stderr, f"{page}: {lint.stderr}")
 
 
 def completions(*words):
     """What bash offers for the last of the words."""
-    script = (f"source {PACKAGING}/completion/shoal.bash; COMP_WORDS=(\"$@\"); COMP_CWORD=$(($# - 1)); _shoal; "
+    script = (f"source {HELP}/completion/shoal.bash; COMP_WORDS=(\"$@\"); COMP_CWORD=$(($# - 1)); _shoal; "
               "printf '%s\\n' \"${COMPREPLY[@]}\"")
     out = subprocess.run(["bash", "-c", script, "bash", *words], capture_output=True, text=True, check=True, timeout=10)
     check(not out.stderr, out.stderr)
@@ -63,7 +62,7 @@ def test_the_completion_offers_every_command_and_flag_and_nothing_that_the_progr
 
 def in_fish(scene, line):
     """What fish offers for the end of the line, without the descriptions."""
-    script = f"source {PACKAGING}/completion/shoal.fish; complete -C \"$argv\""
+    script = f"source {HELP}/completion/shoal.fish; complete -C \"$argv\""
     env = {"HOME": scene.dir, "PATH": f"{os.path.dirname(SHOAL)}:/usr/bin:/bin", "LANG": "C.UTF-8"}
     out = subprocess.run(["fish", "--no-config", "-c", script, "--", line], capture_output=True, text=True, check=False,
                          timeout=20, env=env)
@@ -74,7 +73,7 @@ def in_fish(scene, line):
 def in_zsh(scene, line, wanted):
     """What a zsh with a terminal shows after the line and two tabs, until it has shown `wanted` or the time is up."""
     os.makedirs(scene.path("zsh"), exist_ok=True)
-    shutil.copy(os.path.join(PACKAGING, "completion", "shoal.zsh"), scene.path("zsh/_shoal"))
+    shutil.copy(os.path.join(HELP, "completion", "shoal.zsh"), scene.path("zsh/_shoal"))
     script = """
 zmodload zsh/zpty
 zpty z zsh -f -i

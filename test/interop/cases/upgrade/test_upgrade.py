@@ -1,7 +1,8 @@
 """Tests rolling upgrades from the last release to the current build while HAProxy keeps serving.
 
 SHOAL_TEST_RELEASED must name a directory with a binary COMMIT/shoal for each test/vectors/released/COMMIT.json. The
-script test/released builds these binaries from the git history. If the variable is unset, the tests are skipped."""
+script test/setup/last-release builds these binaries from the git history. If the variable is unset, the tests
+are skipped."""
 import json
 import os
 import signal

@@ -1,4 +1,5 @@
-"""Boots a machine with many tasks, to check that each gets what is its own, and to time the boot. test/deb calls it."""
+"""Boots a machine with many tasks, to check that each gets what is its own, and to time the boot.
+test/package/deb calls it."""
 import json
 
 from rig import check, wait_until

@@ -1,4 +1,5 @@
-"""Follows docs/django.md under load, and then runs its site through ten releases and a power cut. test/deb calls it."""
+"""Follows docs/django.md under load, and then runs its site through ten releases and a power cut.
+test/package/deb calls it."""
 import collections
 import json
 import os

@@ -18,8 +18,8 @@ from rig.platforms import tools
 from rig.platforms.release_program import releases
 
 PACKAGING = os.path.join(ROOT, "packaging")
-# Maps each public image that the files in packaging/ use to a local substitute, given as its name in test/base-images
-# and the `--change` options for `podman import`.
+# Maps each public image that the files in packaging/ use to a local substitute, given as its name in
+# test/setup/base-images and the `--change` options for `podman import`.
 STAND_INS = {
     "docker.io/library/debian:bookworm-slim": ("debian", []),
     "docker.io/library/python:3-slim": ("python", []),
@@ -66,8 +66,8 @@ def online():
 
 
 def base_images(*names):
-    """Runs test/base-images to build any of the named images that are missing, and returns their directory."""
-    return subprocess.check_output([*online(), os.path.join(ROOT, "test", "base-images"), *names], text=True).strip()
+    """Runs test/setup/base-images to build any of the named images that are missing, and returns their directory."""
+    return subprocess.check_output([*online(), os.path.join(ROOT, "test/setup/base-images"), *names], text=True).strip()
 
 
 class Engine:
@@ -75,7 +75,7 @@ class Engine:
     docker-compose."""
 
     def __init__(self, scene, *bases):
-        """Starts the engine and imports the images in `bases`, which are names that test/base-images accepts."""
+        """Starts the engine and imports the images in `bases`, which are names that test/setup/base-images accepts."""
         if not shutil.which("podman"):
             raise Skip("needs podman")
         self.scene, self.folder = scene, pathlib.Path(scene.path("engine"))

@@ -70,9 +70,9 @@ def connect(machines):
 def follow_several_machines(proxy, first, second):
     """Follows docs/several-machines.md. The `not run` comment above each block names the machines that run it."""
     connect([proxy, first, second])
-    places = {"test/deb runs it on the proxy machine": [proxy],
-              "test/deb runs it on each application machine": [first, second],
-              "test/deb runs it on the first application machine": [first]}
+    places = {"test/package/deb runs it on the proxy machine": [proxy],
+              "test/package/deb runs it on each application machine": [first, second],
+              "test/package/deb runs it on the first application machine": [first]}
     token, other = "", None
     for block, expected in documents.steps_of("docs/several-machines.md"):
         check(block.reason in places, f"docs/several-machines.md:{block.line} does not say where the block runs")

@@ -1,4 +1,5 @@
-"""Tests that the services of one server cannot harm each other, although nobody has set up tokens. test/deb calls it.
+"""Tests that the services of one server cannot harm each other, although nobody has set up tokens.
+test/package/deb calls it.
 
 The services are a shop and a blog, each in a unit as docs/proxy.md describes."""
 import json

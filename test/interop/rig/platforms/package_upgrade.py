@@ -1,5 +1,5 @@
 """Upgrades machines from the package of the last release, under load, and reboots them. Their clusters have no gossip
-key, so they depend on what the package writes. test/deb calls it."""
+key, so they depend on what the package writes. test/package/deb calls it."""
 import json
 import os
 import re
@@ -194,7 +194,8 @@ def upgrade_two_hosts(boot, install, start_load):
 
 def release_installer(folder):
     """Returns a function that installs the last release's package on a machine."""
-    built = subprocess.run([os.path.join(ROOT, "test/released")], stdout=subprocess.PIPE, text=True, check=True)
+    built = subprocess.run([os.path.join(ROOT, "test/setup/last-release")], stdout=subprocess.PIPE, text=True,
+                           check=True)
     program = os.path.join(built.stdout.splitlines()[-1], LAST_RELEASE, "shoal")
     package = released_package(program, folder)
     return lambda machine: install_release(machine, program, package)

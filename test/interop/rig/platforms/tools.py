@@ -1,4 +1,4 @@
-"""Locates the third-party programs, such as Nomad, that the script test/tools installs."""
+"""Locates the third-party programs, such as Nomad, that the script test/setup/tools installs."""
 import os
 
 from rig import Skip
@@ -8,7 +8,7 @@ def folder_of(name):
     """Returns the directory of the tool set `name`. Tests have no network, so run.py installs the sets in advance."""
     folder = os.environ.get(variable_of(name))
     if not folder:
-        raise Skip(f"needs `test/tools {name}`, and so micromamba or npm")
+        raise Skip(f"needs `test/setup/tools {name}`, and so micromamba or npm")
     return folder
 
 

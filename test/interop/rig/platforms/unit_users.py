@@ -1,5 +1,5 @@
 """Tests that each task's unit has a user, secrets and a directory for data of its own, on a machine that is upgraded
-from a package in which all tasks had one user and no such directory. test/deb calls it."""
+from a package in which all tasks had one user and no such directory. test/package/deb calls it."""
 import os
 import subprocess
 

@@ -5,7 +5,7 @@ from collections import Counter
 HEAD = """\
 # Commands
 
-`shoal help COMMAND` prints the same text as this page, which `packaging/generate` makes from the program.
+`shoal help COMMAND` prints the same text as this page, which `packaging/help/generate` makes from the program.
 """
 SETTINGS_NOTE = "Its other flags are listed among the [settings](settings.md)."
 # These paragraphs close the help of many commands. The page has them once, under this heading.

@@ -26,7 +26,7 @@ TEST_PACKAGES="$UNIT_PACKAGES serf etcd-server etcd-client openssl haproxy procp
 EXTRA_PACKAGES="groff-base systemd python3-grpcio runsc lego pebble libnss3-tools $EXAMPLE_PACKAGES $IMAGE_PACKAGES
   $ZOO_PACKAGES $LOOK_PACKAGES"
 LINT_PACKAGES="git python3 python3-yaml clang-format-14 shellcheck flake8 mypy"
-# With the headers that test/own_declarations.cc needs, 510 MB on disk.
+# With the headers that test/tidy/own_declarations.cc needs, 510 MB on disk.
 TIDY_PACKAGES="clang-14 clang-tidy-14 libclang-14-dev llvm-14-dev"
 CI_PACKAGES="libclang-rt-14-dev debootstrap file lintian valgrind patchelf jq gettext-base"
 # What runs the compose files, and makes their base images.

@@ -2,7 +2,7 @@
 # Runs named test steps ("parts") and prints one summary for all of them. test/run, test/quick, test/long and .ci/run
 # source this file.
 # shellcheck source=/dev/null
-. "$root/test/packages.sh"
+. "$root/test/setup/packages.sh"
 export PYTHONDONTWRITEBYTECODE=1
 logs=$(mktemp -d)
 # count.py records passed tests in this file, to count each test only once. Nested scripts share the file.
@@ -58,7 +58,7 @@ finish() {
   echo "=== summary, after $SECONDS s"
   shopt -s nullglob
   [ -z "$is_nested" ] || unset PASSED_TESTS  # Only the outermost script subtracts the repeated passes.
-  /usr/bin/python3 "$root/test/count.py" sum "$logs"/*
+  /usr/bin/python3 "$root/test/setup/count.py" sum "$logs"/*
   exit
 }
 
@@ -85,7 +85,7 @@ meson_tests() {  # Usage: meson_tests DIR [MESON-TEST-ARGUMENT...]
   rm -f "$1"/meson-logs/all*.json  # Do not count the results of an earlier run.
   "${within[@]}" meson test -C "$@" --no-rebuild --logbase all --print-errorlogs
   local status=$?
-  /usr/bin/python3 "$root/test/count.py" meson "$1/meson-logs/all.json" && return $status
+  /usr/bin/python3 "$root/test/setup/count.py" meson "$1/meson-logs/all.json" && return $status
 }
 
 interop() { /usr/bin/python3 "$root/test/interop/run.py" "$@"; }

@@ -1,12 +1,13 @@
 #!/usr/bin/python3
-"""install_test.py BUILD: what `meson install` lays down, into a DESTDIR; and that packaging/tree lays down the same."""
+"""install_test.py BUILD: what `meson install` lays down, into a DESTDIR; and that
+packaging/install/tree lays down the same."""
 import os
 import re
 import subprocess
 import sys
 import tempfile
 
-PACKAGING = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "packaging")
+PACKAGING = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../packaging")
 WANTED = {
     "bin/shoal",
     "share/doc/shoal/README.md", "share/doc/shoal/CHANGELOG.md", "share/doc/shoal/LICENSE",
@@ -46,12 +47,12 @@ def broken_links(top):
 
 
 def laid_down(program, prefix, folder):
-    """By packaging/tree, for packages."""
+    """By packaging/install/tree, for packages."""
     os.makedirs(os.path.join(folder, "program"))
     os.symlink(program, os.path.join(folder, "program", "shoal"))
     with open(os.path.join(folder, "program", "LICENSE.third-party"), "w", encoding="ascii"):
         pass
-    subprocess.run([os.path.join(PACKAGING, "tree"), "--program", os.path.join(folder, "program", "shoal"),
+    subprocess.run([os.path.join(PACKAGING, "install/tree"), "--program", os.path.join(folder, "program", "shoal"),
                     "--prefix", f"/{prefix}", os.path.join(folder, "tree")], check=True)
     return files_below(os.path.join(folder, "tree", prefix))
 
@@ -74,7 +75,7 @@ def main():
         unlike = {path for path in (packed.keys() | there.keys()) - OF_THE_BUILD if packed.get(path) != there.get(path)}
     if missing or strange or broken or not runs or unlike:
         print(f"missing: {sorted(missing)}; not expected: {sorted(strange)}; the program runs: {runs}; broken links: "
-              f"{broken}; packaging/tree makes others: {sorted(unlike)}")
+              f"{broken}; packaging/install/tree makes others: {sorted(unlike)}")
         return 1
     return 0
 

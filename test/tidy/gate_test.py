@@ -11,9 +11,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import long_plan
+TEST = Path(__file__).resolve().parents[1]
+sys.path.insert(0, str(TEST / "setup"))
+import long_plan  # noqa: E402
 
-HERE = Path(__file__).resolve().parent
 # test_planted runs the injected statement only on its first attempt, so a retry would make it pass.
 PLANTED = """
 import os, socket
@@ -46,16 +47,16 @@ def summary(command, **variables):
 def run_planted(statement, *arguments, **variables):
     with tempfile.TemporaryDirectory() as folder:
         interop = Path(folder, "test", "interop")
-        shutil.copytree(HERE / "interop", interop, ignore=shutil.ignore_patterns("test_*", "zoo"))
-        shutil.copy(HERE / "count.py", interop.parent)
-        Path(folder, "packaging").symlink_to(HERE.parent / "packaging")
+        shutil.copytree(TEST / "interop", interop, ignore=shutil.ignore_patterns("test_*", "zoo"))
+        shutil.copytree(TEST / "setup", interop.parent / "setup")
+        Path(folder, "packaging").symlink_to(TEST.parent / "packaging")
         (interop / "cases/cli/test_planted.py").write_text(PLANTED.format(statement), encoding="utf-8")
         status, lines = summary([sys.executable, interop / "run.py", *arguments], SHOAL_BIN="/bin/true", **variables)
     return status, lines[-2:]
 
 
 def run_parts(script):
-    status, lines = summary(["bash", "-c", f'. "$root/test/parts.sh"; {script}; finish'], root=str(HERE.parent))
+    status, lines = summary(["bash", "-c", f'. "$root/test/setup/parts.sh"; {script}; finish'], root=str(TEST.parent))
     return status, lines[-2:]
 
 
@@ -92,10 +93,10 @@ class Runner(unittest.TestCase):
 class Plan(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        shutil.copytree(HERE, self.root / "test", ignore=shutil.ignore_patterns("unit", "sim", "fuzz"))
-        shutil.copytree(HERE.parent / ".ci", self.root / ".ci")
-        for name in set(os.listdir(HERE.parent)) - {"test", ".ci"}:
-            (self.root / name).symlink_to(HERE.parent / name)
+        shutil.copytree(TEST, self.root / "test", ignore=shutil.ignore_patterns("unit", "sim", "fuzz"))
+        shutil.copytree(TEST.parent / ".ci", self.root / ".ci")
+        for name in set(os.listdir(TEST.parent)) - {"test", ".ci"}:
+            (self.root / name).symlink_to(TEST.parent / name)
 
     def add_tests(self, name, text):
         path = self.root / "test/interop/cases" / name
@@ -161,11 +162,11 @@ class Plan(unittest.TestCase):
                          [(0, ["good"]), (0, ["planted"])])
 
     def test_a_long_part_is_chosen_by_its_name_or_its_group(self):
-        self.assertEqual(summary([HERE / "long", "--list", "soak", "zoo-2"]), (0, ["soak-1", "soak-2", "zoo-2"]))
-        self.assertEqual(summary([HERE / "long", "--list", "zoo-99"]), (2, []))
+        self.assertEqual(summary([TEST / "long", "--list", "soak", "zoo-2"]), (0, ["soak-1", "soak-2", "zoo-2"]))
+        self.assertEqual(summary([TEST / "long", "--list", "zoo-99"]), (2, []))
 
     def test_each_long_group_has_a_function_and_each_function_a_group(self):
-        functions = re.findall(r"(?m)^long_(\w+)\(\)", (HERE / "long").read_text(encoding="utf-8"))
+        functions = re.findall(r"(?m)^long_(\w+)\(\)", (TEST / "long").read_text(encoding="utf-8"))
         self.assertCountEqual([name.replace("_", "-") for name in functions], long_plan.GROUPS)
 
 
@@ -174,7 +175,8 @@ class Builds(unittest.TestCase):
         """Returns the exit status and the output of a build whose only step is this command."""
         with tempfile.TemporaryDirectory() as folder:
             Path(folder, "build.ninja").write_text(f"rule r\n command = {command}\n description = x\nbuild x: r\n")
-            return summary(["bash", "-c", f'. "$root/test/parts.sh"; compile {folder} 2>&1'], root=str(HERE.parent))
+            return summary(["bash", "-c", f'. "$root/test/setup/parts.sh"; compile {folder} 2>&1'],
+                           root=str(TEST.parent))
 
     def test_a_build_shows_its_progress_without_a_terminal(self):
         self.assertEqual(self.compile_with("echo noise"), (0, ["building: step 1 of 1: x"]))
@@ -199,9 +201,9 @@ class Summary(unittest.TestCase):
 
     def test_a_test_that_passes_in_two_parts_counts_once(self):
         script = "import count, sys; t = count.Tally(); [t.add(name, True, 2) for name in sys.argv[1:]]; t.report()"
-        passes = f"env -C {HERE} {sys.executable} -c '{script}'"
+        passes = f"env -C {TEST}/setup {sys.executable} -c '{script}'"
         self.assertEqual(run_parts(f"part a {passes} x y; part b {passes} y z")[1][-1], "6 passed, 0 failed")
-        nested = shlex.quote(f'. "$root/test/parts.sh"; part d {passes} w; finish')
+        nested = shlex.quote(f'. "$root/test/setup/parts.sh"; part d {passes} w; finish')
         self.assertEqual(run_parts(f"part a {passes} x y; part b {passes} x y; part c bash -c {nested}")[1][-1],
                          "6 passed, 0 failed")
 
@@ -217,14 +219,14 @@ class Summary(unittest.TestCase):
             for stdout in ("SKIP\tcase\twhy\n[doctest] test cases: 3 | 3 passed | 0 failed",
                            "[doctest] test cases: 0 | 0 passed | 0 failed"):
                 print(json.dumps({"name": "unit", "result": "OK", "stdout": stdout}), file=log, flush=True)
-            self.assertEqual(summary([sys.executable, HERE / "count.py", "meson", log.name]),
+            self.assertEqual(summary([sys.executable, TEST / "setup/count.py", "meson", log.name]),
                              (1, ["skipped: case: why", "failed: unit (OK)", "2 passed, 1 failed, 1 skipped"]))
 
     def test_a_crash_has_its_cause_in_the_summary(self):
         stderr = "#12 NEW\nshoal: bug: a.cc:9: x == y\nSUMMARY: libFuzzer: deadly signal\n"
         with tempfile.NamedTemporaryFile("w") as log:
             print(json.dumps({"name": "fuzz", "result": "FAIL", "stdout": "", "stderr": stderr}), file=log, flush=True)
-            self.assertEqual(summary([sys.executable, HERE / "count.py", "meson", log.name]),
+            self.assertEqual(summary([sys.executable, TEST / "setup/count.py", "meson", log.name]),
                              (1, ["failed: fuzz (FAIL): shoal: bug: a.cc:9: x == y", "0 passed, 1 failed"]))
 
 

@@ -1,4 +1,4 @@
-// Speeds up clang-tidy by hiding system headers from its checks. test/lint loads this plugin.
+// Speeds up clang-tidy by hiding system headers from its checks. test/tidy/lint loads this plugin.
 //
 // The checks normally traverse everything that a file includes, mostly the standard library, where they report nothing.
 // Traversing only our own declarations takes a fifth of the time. The static analyzer is not affected.

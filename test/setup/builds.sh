@@ -10,7 +10,7 @@ amd64=$(shoal_in "$gcc") arm64=$(shoal_in "$gcc_arm64")
 sanitizers=print_stacktrace=1:halt_on_error=1
 tarball=$base/tarball/shoal
 debian13=$TEST_CACHE/debian/trixie
-cross=packaging/aarch64-linux-gnu.cross
+cross=packaging/release/aarch64-linux-gnu.cross
 # The static builds use Debian 13's Mbed TLS, as a release does. The clang build tests Debian 12's Mbed TLS.
 mbedtls=$TEST_CACHE/mbedtls
 as_released=-Dmbedtls_source=$mbedtls
@@ -89,9 +89,9 @@ build_program() {
 }
 
 build_gcc() { need program && compile_release; }
-build_released() { "$root/test/released"; }
+build_released() { "$root/test/setup/last-release"; }
 # shellcheck disable=SC2086  # The gate limits the files and the time with these options.
-build_tidy() { "$root/test/lint" --tidy ${TIDY_OPTIONS:-}; }
+build_tidy() { "$root/test/tidy/lint" --tidy ${TIDY_OPTIONS:-}; }
 build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true && "$root/test/with" experimental true; }
 
 # Builds the simulators without the program, because no job of test/long needs both.
@@ -103,12 +103,12 @@ build_simulators() {
 
 build_platform_tools() {
   local name
-  for name in compose nomad terraform aws; do "$root/test/tools" $name || return 1; done
-  "$root/test/base-images" debian python
+  for name in compose nomad terraform aws; do "$root/test/setup/tools" $name || return 1; done
+  "$root/test/setup/base-images" debian python
 }
 
 build_third_party() {
-  for name in oauth2 traefik socketio; do "$root/test/tools" $name || return 1; done
+  for name in oauth2 traefik socketio; do "$root/test/setup/tools" $name || return 1; done
 }
 
 # The sanitizer build uses clang, so it also tests a second compiler. The first sanitizer report ends the process, so
@@ -164,6 +164,6 @@ build_debian13() {
   fi
   # shellcheck disable=SC2016  # The inner shell expands these variables.
   in_debian13 env BUILD_TARGETS="src/app/shoal $(unit_targets "${debian13_units[@]}")
-    ${gossip_decoders[*]/#/test/fuzz/replay-}" root=/mnt bash -c '. test/packages.sh &&
+    ${gossip_decoders[*]/#/test/fuzz/replay-}" root=/mnt bash -c '. test/setup/packages.sh &&
     need_packages $BUILD_PACKAGES $UNIT_PACKAGES procps && need_build build -Dbuildtype=plain -Db_coverage=true'
 }

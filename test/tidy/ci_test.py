@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 RECORD = ".ci/full-run.txt"
 PARTS = re.findall(r"(?m)^part_(\w+)\(\)", (ROOT / ".ci/run").read_text(encoding="utf-8"))
 GATE = ["lint", "test_run", "promises", "clang_tidy"]
@@ -34,8 +34,8 @@ class Repository(unittest.TestCase):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.root = self.folder / "repository"
         self.write("README.md", "first")
-        for name in (".ci/record.py", "test/parts.sh", "test/packages.sh", "test/builds.sh", "test/count.py",
-                     "test/lint"):
+        for name in (".ci/record.py", "test/setup/parts.sh", "test/setup/packages.sh", "test/setup/builds.sh",
+                     "test/setup/count.py", "test/tidy/lint"):
             self.write(name, (ROOT / name).read_text(encoding="utf-8"))
         definitions, case, rest = (ROOT / ".ci/run").read_text(encoding="utf-8").partition("\ncase ${1:-} in\n")
         self.assertTrue(case)
@@ -153,10 +153,10 @@ class FullRun(Repository):
 
 class ClangTidy(Repository):
     def evaluate(self, expression):
-        """Returns what the expression prints. It may use the names in test/lint."""
-        script = f"import runpy; globals().update(runpy.run_path('test/lint')); {expression}"
-        return subprocess.run([sys.executable, "-Bc", script], cwd=self.root, env={**os.environ, "PYTHONPATH": "test"},
-                              capture_output=True, text=True, check=True).stdout
+        """Returns what the expression prints. It may use the names in test/tidy/lint."""
+        script = f"import runpy; globals().update(runpy.run_path('test/tidy/lint')); {expression}"
+        return subprocess.run([sys.executable, "-Bc", script], cwd=self.root, capture_output=True, text=True,
+                              env={**os.environ, "PYTHONPATH": "test/setup"}, check=True).stdout
 
     def test_changed_files_come_first_and_then_those_that_a_change_can_affect(self):
         book, codec, rule = sources = [f"src/share/{name}.cc" for name in ("book", "codec", "rule")]

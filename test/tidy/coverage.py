@@ -17,7 +17,7 @@ import os
 import subprocess
 import sys
 
-ROOT = os.path.realpath(os.path.join(os.path.dirname(__file__), ".."))
+ROOT = os.path.realpath(os.path.join(os.path.dirname(__file__), "../.."))
 NEVER = ("SHOAL_UNREACHABLE()",)
 
 
@@ -102,7 +102,7 @@ def main():
         total, reached = total + lines, reached + hit
     print(f"coverage in all: {100 * reached / total if total else 0:.1f} % ({reached} of {total} lines)")
     for folder in too_few:
-        print(f"src/{folder} has less than {arguments.least:.0f} %; see test/coverage.py --missing")
+        print(f"src/{folder} has less than {arguments.least:.0f} %; see test/tidy/coverage.py --missing")
     return 1 if too_few or not total else 0
 
 
