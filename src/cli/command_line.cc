@@ -283,11 +283,6 @@ class ArgumentWalk {
   }
 
   void refuse_flag(const std::string& flag) {
-    if (flag == config::long_flag_of(config::kUnsupportedKey)) {
-      return fail(flag + ": " + std::string(config::kUnsupportedKey) + " " + config::kUnsupportedReason +
-                      "; leave the flag out",
-                  config::kExitBadSettings);
-    }
     for (const Setting& setting : config::settings()) {
       if (flag_of(setting).empty() && flag == config::long_flag_of(setting.key) && setting.key != "role" &&
           !variable_of(setting).empty())

@@ -129,13 +129,6 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
       if (wrong.empty()) (row < settings().size() ? given : shorts).push_back(std::move(one));
       continue;
     }
-    // The value is not shown: it may be a key.
-    if (name == variable_of_key(kUnsupportedKey)) {
-      if (value.empty()) continue;
-      problems.push_back({place, std::string(kUnsupportedKey),
-                          place + ": this setting " + kUnsupportedReason + "; remove the variable"});
-      continue;
-    }
     if (is_set_by_shoal(name, variables) || is_injected(name, value)) continue;
     if (refuse_if_misspelt(name, value, problems) || warnings.size() >= kProblemsMax) continue;
     std::vector<std::string_view> candidates;

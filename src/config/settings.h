@@ -102,10 +102,6 @@ struct Setting {
 [[nodiscard]] std::string_view to_text(Role role);
 [[nodiscard]] std::optional<Role> role_named(std::string_view word);
 
-/// This key is no setting, but it gets a message of its own, whether it comes as a key, a variable or a flag.
-inline constexpr std::string_view kUnsupportedKey = "haproxy.allow_addr";
-inline constexpr const char* kUnsupportedReason = "is not in this version (a task's server has the task's own address)";
-
 /// The known key nearest to a mistyped one; empty when none is near.
 [[nodiscard]] std::string_view nearest_key(std::string_view key);
 

@@ -660,7 +660,8 @@ constexpr Setting kWrittenRows[] = {
      .apply = &set_read<&read_bool, &Config::task, &Task::backup>},
     {.key = "task.service", .flag = "--service", .type = Type::kServices, .concerns = Concerns::kTask,
      .unit = "name=NAME,backend=BACKEND,listen=ADDRESS:PORT,weight=NUMBER,health=HOW", .otherwise = "one, from [task]",
-     .example = "[{ name = \"http\", backend = [\"web\", \"mobile\"] }, { name = \"grpc\", backend = \"grpc\" }]",
+     .example = "[{ name = \"http\", backend = [\"web\", \"mobile\"] }, "
+                "{ name = \"grpc\", backend = \"grpc\", protocol = \"h2\" }]",
      .help = "A listener with its own backends, instead of task.listen; only name is required.",
      .most = kTaskServicesMax, .apply = &set_services},
     {.key = "task.drain_timeout", .flag = "--drain-timeout", .type = Type::kDuration, .unit = kTime,

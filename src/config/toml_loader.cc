@@ -136,8 +136,6 @@ class Walk {
         problem(line, "[" + full + "]", "there is no such section" + did_you_mean("haproxy.backend"));
       } else if (const Setting* setting = find_setting(full); setting != nullptr && !is_of_one_backend(*setting)) {
         value(*setting, {}, node, line);
-      } else if (full == kUnsupportedKey) {
-        problem(line, full, std::string("this setting ") + kUnsupportedReason + "; remove it");
       } else if (node.is_table() && is_section(full + ".")) {
         this->table(*node.as_table(), full + ".");
       } else {

@@ -179,16 +179,6 @@ TEST_CASE("a key is never a flag, and the error says where it goes without showi
   CHECK(says({"sidecar", "--gossip-keyring-file=/k"}, "SHOAL_GOSSIP_KEYRING_FILE"));
 }
 
-TEST_CASE("what later versions do is refused by name with the code for settings") {
-  const auto later = [](const std::vector<std::string>& arguments, std::string_view key) {
-    const UsageError error = bad(arguments);
-    CHECK(error.exit_code == kExitBadSettings);
-    CHECK(error.message.find(key) != std::string::npos);
-    CHECK(error.message.find("not in this version") != std::string::npos);
-  };
-  later({"sidecar", "--haproxy-allow-addr", "x"}, "haproxy.allow_addr");
-}
-
 TEST_CASE("looking commands take which rows to show, and whether to go on") {
   CHECK(options<servers_command::Options>({"servers"}).pattern.empty());
   CHECK(options<servers_command::Options>({"servers", "web-*", "--watch"}).pattern == "web-*");

@@ -135,16 +135,6 @@ TEST_CASE("what shoal sets for a worker, a check or HAProxy is no warning") {
   CHECK(out.warnings[0].place == "env SHOAL_PORTS");
 }
 
-TEST_CASE("a variable of a later version is an error that does not show its value") {
-  const Read out = read({"SHOAL_HAPROXY_ALLOW_ADDR=c2VjcmV0"});
-  REQUIRE(out.problems.size() == 1);
-  for (const Problem& problem : out.problems) {
-    CHECK(problem.text.find("not in this version") != std::string::npos);
-    CHECK(problem.text.find("c2VjcmV0") == std::string::npos);
-  }
-  CHECK(read({"SHOAL_HAPROXY_ALLOW_ADDR="}).problems.empty());
-}
-
 TEST_CASE("what docker and shells keep in an environment file changes nothing") {
   const Read out = read({"SHOAL_TASK_WEIGHT=7 # heavier", "SHOAL_GOSSIP_JOIN=\"a, b\"\r", "SHOAL_TASK_BACKEND=\"\"",
                          "SHOAL_LOG_LEVEL=  # not set"});

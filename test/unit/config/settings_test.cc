@@ -106,8 +106,6 @@ TEST_CASE("the nearest key forgives a slip and a wrong section") {
   CHECK(nearest_key("tls.certificate").empty());
 }
 
-TEST_CASE("the unsupported key is no setting") { CHECK(find_setting(kUnsupportedKey) == nullptr); }
-
 TEST_CASE("a backend's setting has NAME in its key, and a service's setting is a key of task.service too") {
   for (const Setting& setting : settings()) {
     CAPTURE(setting.key);

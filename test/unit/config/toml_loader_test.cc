@@ -166,13 +166,6 @@ TEST_CASE("a secret of the wrong type is refused without being shown") {
   CHECK(text.find("20220613") == std::string::npos);
 }
 
-TEST_CASE("a setting of a later version is refused without showing its value") {
-  const std::string key = problem("[haproxy]\nallow_addr = 'c2VjcmV0'\n");
-  CHECK(key.find("haproxy.allow_addr: this setting is not in this version") != std::string::npos);
-  CHECK(key.find("c2VjcmV0") == std::string::npos);
-  CHECK(problem("haproxy.allow_addr = 'x'\n").find("haproxy.allow_addr") != std::string::npos);
-}
-
 TEST_CASE("values whose quotes a template or a hand got wrong mean the same") {
   const Read out = read(
       "[task]\nweight = '100'\n"

@@ -54,9 +54,10 @@ def test_the_documents_name_no_command_setting_variable_or_place_that_is_not_the
 
 @test(seconds=20)
 def test_every_example_of_a_grpc_service_speaks_http2(scene):
-    texts = map(documents.text_of, (*documents.documents(), "shoal.toml.example"))
+    texts = [*map(documents.text_of, (*documents.documents(), "shoal.toml.example")),
+             documents.settings()["task.service"]["example"]]
     services = [found for text in texts for found in re.findall(r'(?s)name = "grpc".*?(?:\}|\n\n)', text)]
-    check(len(services) >= 2 and all('protocol = "h2"' in service for service in services), f"{services}")
+    check(len(services) >= 3 and all('protocol = "h2"' in service for service in services), f"{services}")
 
 
 @test(seconds=20)

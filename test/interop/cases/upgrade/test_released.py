@@ -38,23 +38,12 @@ def check_keeps_form(commit, part, now):
     check(not wrong, "\n".join(wrong))
 
 
-def is_named_when_retired(key, setting, folder):
-    """Returns whether shoal rejects the removed setting `key` with an error that names it and gives advice."""
-    path = os.path.join(folder, "retired.toml")
-    with open(path, "w", encoding="utf-8") as f:
-        f.write(offer.as_file(key, offer.values_worth_trying(setting)[0]))
-    _, out = offer.run(["config", "check", "-c", path, "-o", "json"])
-    return any(key in error and "not in this version (" in error for error in json.loads(out)["errors"])
-
-
 @offer.for_each_release
 @test(seconds=60)
 def test_each_released_setting_has_its_flag_its_variable_and_its_default(scene, commit):
     then, now, defaults = offer.released(commit), offer.settings(), offer.defaults()
     for key, setting in then["settings"].items():
-        if key not in now:
-            check(is_named_when_retired(key, setting, scene.dir), f"{key} is gone without a word")
-            continue
+        check(key in now, f"{key} is gone")
         expected = {**setting, "default": default_today(key, setting["default"])}
         wrong = differences({name: expected[name] for name in ("flag", "variable", "default")}, now[key])
         check(not wrong, f"{key}: {wrong}")
