@@ -1,7 +1,6 @@
 """Tests that the current build keeps the settings, commands, output fields and file formats of the last release.
 
 test/vectors/released records that release's interface. offer.py collects the same data from the current build."""
-import json
 import os
 import time
 
