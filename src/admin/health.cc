@@ -6,13 +6,14 @@
 namespace shoal::admin {
 namespace {
 
-constexpr const char* kEjectedUntriedText =
-    "the task has been ejected for failing its requests, and has never served well; see `shoal servers`";
-
 Health red(std::string reason) { return {false, std::move(reason)}; }
 Health red_worker(std::string reason, const TaskFacts& facts) {
   if (!facts.worker_fault.empty()) reason.append(": ").append(facts.worker_fault);
   return red(std::move(reason));
+}
+Health red_by_sidecars(const TaskFacts& facts) {
+  return red(facts.is_refused ? "no HAProxy has taken the task into rotation; `shoal servers` says why"
+                              : "the task fails its requests, and has never served well; see `shoal servers`");
 }
 Health green(std::string reason) { return {true, std::move(reason)}; }
 
@@ -84,7 +85,7 @@ Health TaskHealth::health(const TaskFacts& facts) const {
   if (facts.stopping && latched_) return green("stopping");
   // Also before it has ever been in rotation: a platform must not end a task for this.
   if (facts.by_hand) return green("the worker is ready, and an operator has taken the task out of rotation");
-  if (facts.is_ejected_untried) return red(kEjectedUntriedText);
+  if (facts.fails_untried || facts.is_refused) return red_by_sidecars(facts);
   if (!latched_) return missing(facts, min_proxies_);
   if (facts.registered == Registered::kNo) return green("the worker is ready, but " + missing(facts, 0).reason);
   if (facts.registered == Registered::kYes) return green("the worker is ready, and registered in etcd");
@@ -104,7 +105,7 @@ Health TaskHealth::ready(const TaskFacts& facts) const {
     case WorkerPhase::kStarting: return red_worker("the worker is not ready yet", facts);
     case WorkerPhase::kReady: break;
   }
-  if (facts.is_ejected_untried) return red(kEjectedUntriedText);
+  if (facts.fails_untried || facts.is_refused) return red_by_sidecars(facts);
   // Without a single one no request can arrive, whatever min_proxies says.
   const std::uint32_t wanted = min_proxies_ == 0 ? 1 : min_proxies_;
   const bool is_registered = facts.registered == Registered::kYes;

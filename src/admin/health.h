@@ -9,7 +9,7 @@
 //   serving            green                                           green while that many have it in rotation, one
 //                                                                      at the least
 //   worker starts      green once it has been in rotation: a restart   red
-//   ejected before it  red                                             red
+//   fails before it    red                                             red
 //   has served well
 //   unhealthy          red                                             red
 //   worker ended       red, also while a new one waits to be started   red
@@ -89,7 +89,8 @@ struct TaskFacts {
   std::string_view worker_fault{};  // Why it is unhealthy or not ready. May be empty.
   bool by_hand = false;             // An operator has taken it out of rotation.
   std::string_view idle_reason{};   // This is "on standby" or "ejected" if none of `proxies` sends it requests.
-  bool is_ejected_untried = false;  // A sidecar has ejected the task, which has never served well.
+  bool fails_untried = false;  // True if the task fails requests that its peers serve, and has never served well.
+  bool is_refused = false;     // True if a sidecar refuses the task's key in etcd, and none has ever served it.
 };
 
 class TaskHealth {

@@ -45,7 +45,9 @@ enum class Flag : std::int64_t {
   kOldPortBusy = 0x5348'0000'000b'0000,
   kPortMoved = 0x5348'0000'000c'0000,
   kServedWell = 0x5348'0000'000d'0000,
-  kEjected = 0x5348'0000'000e'0000,
+  kFailsUntried = 0x5348'0000'000e'0000,
+  kInRotation = 0x5348'0000'000f'0000,
+  kRefused = 0x5348'0000'0010'0000,
 };
 
 class LeaseFlags final : private CallHandler {

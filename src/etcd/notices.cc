@@ -47,9 +47,12 @@ KeyNotices::News KeyNotices::take_news(Instant now) {
     if (!result.is_raised || result.id.lease != lease_) continue;
     news.is_failure_shared = news.is_failure_shared || result.id.flag == Flag::kSharedFailure;
     news.has_served_well = news.has_served_well || result.id.flag == Flag::kServedWell;
-    news.is_ejected = news.is_ejected || result.id.flag == Flag::kEjected;
+    news.fails_untried = news.fails_untried || result.id.flag == Flag::kFailsUntried;
+    news.is_in_rotation = news.is_in_rotation || result.id.flag == Flag::kInRotation;
+    news.is_refused = news.is_refused || result.id.flag == Flag::kRefused;
   }
-  if (news.is_ejected) {
+  was_in_rotation_ = was_in_rotation_ || news.is_in_rotation;
+  if (news.fails_untried || news.is_in_rotation || news.is_refused) {
     news_at_ = now;
     look_at_ = earlier(look_at_, now + kLookGapMin);
   }
@@ -61,7 +64,8 @@ KeyNotices::News KeyNotices::take_news(Instant now) {
 void KeyNotices::on_deadline(Instant now) {
   if (now >= look_at_) {
     look_at_ = now + std::clamp<Duration>((now - news_at_) / kQuietTimePerLookGap, kLookGapMin, kLookGapMax);
-    for (const Flag flag : {Flag::kServedWell, Flag::kEjected}) flags_.look(now, {lease_, flag});
+    flags_.look(now, {lease_, was_in_rotation_ ? Flag::kServedWell : Flag::kInRotation});
+    flags_.look(now, {lease_, was_in_rotation_ ? Flag::kFailsUntried : Flag::kRefused});
   }
   if (now >= readmit_until_) {
     readmit_until_ = kNever;
@@ -75,7 +79,7 @@ void SidecarNotices::add(Instant now, std::string_view node, LeaseFlags::Id id) 
   Interest& interest = interests_[id];
   if (interest.node.empty()) interest.node = node;
   interest.until = now + kInterestLasts;
-  id.flag == Flag::kSharedFailure || id.flag == Flag::kEjected ? flags_.raise(now, id) : flags_.watch(now, id);
+  id.flag == Flag::kFailing || id.flag == Flag::kReadmit ? flags_.watch(now, id) : flags_.raise(now, id);
 }
 
 void SidecarNotices::on_withdrawn(Instant now, std::string_view node, std::int64_t lease) {
@@ -100,9 +104,9 @@ void SidecarNotices::tell_shared_failure(Instant now, std::string_view node) {
   if (found != failing_.end()) add(now, node, {found->second, Flag::kSharedFailure});
 }
 
-void SidecarNotices::tell_track_record(Instant now, std::string_view node, std::int64_t lease, bool has_served_well) {
-  if (!has_served_well) return add(now, node, {lease, Flag::kEjected});
-  if (lease != 0) flags_.pulse(now, {lease, Flag::kServedWell});
+void SidecarNotices::tell(Instant now, std::string_view node, LeaseFlags::Id id) {
+  if (id.flag == Flag::kRefused || id.flag == Flag::kFailsUntried) return add(now, node, id);
+  if (id.lease != 0) flags_.pulse(now, id);
 }
 
 void SidecarNotices::on_answers(Instant now, const OnNews& on_news) {

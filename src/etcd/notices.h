@@ -6,11 +6,14 @@
 //   kFailing         a task        The task's key is deleted or draining because the worker is unhealthy or restarting.
 //   kSharedFailure   any sidecar   Most tasks in the failing task's backend are failing.
 //   kReadmit         a task        An operator has just run `shoal ready`, which ends an ejection.
+//   kInRotation      any sidecar   The key's server has entered rotation. The flag is raised once, and expires.
+//   kRefused         any sidecar   The key's server cannot enter rotation.
 //   kServedWell      any sidecar   The key's server has served well. The flag is raised once, and expires.
-//   kEjected         any sidecar   The key's server has been ejected, and that sidecar has not seen it serve well.
+//   kFailsUntried    any sidecar   The key's server fails requests, and that sidecar has not seen it serve well.
 //
 // A sidecar "ejects" a server, that is, takes it out of rotation, if its requests fail. A sidecar polls only when a
-// key is deleted or draining, or its server is ejected. A task polls the last two flags until it has served well.
+// key is deleted or draining, or its server is ejected. A task polls the last four flags in pairs, each
+// pair until its first flag has been raised.
 #pragma once
 
 #include <algorithm>
@@ -44,7 +47,9 @@ class KeyNotices {
   struct News {
     bool is_failure_shared = false;
     bool has_served_well = false;
-    bool is_ejected = false;
+    bool fails_untried = false;
+    bool is_in_rotation = false;
+    bool is_refused = false;
   };
   [[nodiscard]] News take_news(Instant now);
 
@@ -56,9 +61,10 @@ class KeyNotices {
   std::int64_t lease_ = 0;
   bool is_failing_ = false;
   Instant readmit_until_ = kNever;
+  bool was_in_rotation_ = false;
   bool has_served_well_ = false;
-  Instant look_at_ = kNever;  // kServedWell and kEjected are polled next at this time.
-  Instant news_at_{};         // The key last got a lease, or was seen ejected, at this time.
+  Instant look_at_ = kNever;  // The pair of flags is polled next at this time.
+  Instant news_at_{};         // The key last got a lease, or one of those flags, at this time.
 };
 
 /// SidecarNotices implements the sidecar's side of the protocol for all keys.
@@ -80,8 +86,8 @@ class SidecarNotices {
   // a few seconds, so repeat the call while the ejection or the failure persists.
   void on_ejected(Instant now, std::string_view node, std::int64_t lease);
   void tell_shared_failure(Instant now, std::string_view node);
-  /// Raises kServedWell, or else kEjected. Repeat the call while the second holds.
-  void tell_track_record(Instant now, std::string_view node, std::int64_t lease, bool has_served_well);
+  /// Raises one of the last four flags. Repeat the call for kRefused or kFailsUntried while it holds.
+  void tell(Instant now, std::string_view node, LeaseFlags::Id id);
 
   /// Reports changes of the polled flags to `on_news`. Call this at the end of each event loop iteration.
   void on_answers(Instant now, const OnNews& on_news);

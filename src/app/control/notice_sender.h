@@ -19,9 +19,9 @@ namespace shoal::app {
 /// shared, so the task stops increasing its restart delay. The payload is the server's port in decimal.
 inline constexpr std::string_view kOutageNotice = "outage";
 /// A sidecar sends these two notices to a task, with the server's port in decimal. It sends the first once, when the
-/// server has served well. It repeats the second while the server has been ejected, and has not served well since.
+/// server has served well. It repeats the second while the server fails requests, and has never served well.
 inline constexpr std::string_view kServedNotice = "served";
-inline constexpr std::string_view kEjectedNotice = "ejected";
+inline constexpr std::string_view kFailsNotice = "fails";
 /// A task sends this notice to ask a sidecar to restore the task's servers, which the sidecar took out of rotation
 /// because too many of their requests failed. There is no payload.
 inline constexpr std::string_view kReadmitNotice = announce::kReadmitQuery;

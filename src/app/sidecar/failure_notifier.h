@@ -31,8 +31,9 @@ class FailureNotifier {
   FailureNotifier(reactor::Loop& loop, GossipDriver& gossip, EtcdSource* etcd, const sidecar::Core& core,
                   TellCore tell_core);
 
-  /// Call this at the end of each event loop iteration.
-  void poll();
+  /// Call this at the end of each event loop iteration. A sidecar that may be at fault itself tells no task that it is
+  /// refused.
+  void poll(bool has_passed_gate);
   void on_server_ejected() { scan_soon(); }
   // on_query() and on_response() return false if the message is meant for another handler.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
@@ -49,6 +50,8 @@ class FailureNotifier {
   std::size_t follow_ejected_keys();
   /// Returns the number of tasks whose notice must be repeated.
   std::size_t tell_track_records();
+  /// Does through etcd what the response to an announcement does in gossip. Returns the number of keys left waiting.
+  std::size_t tell_rotation();
 
   reactor::Loop& loop_;
   GossipDriver& gossip_;
@@ -59,6 +62,8 @@ class FailureNotifier {
   reactor::Timer timer_;
   // For each record, this identifies the last server whose task was told that it has served well.
   ZeroedArray<std::uint64_t> told_served_;
+  ZeroedArray<std::uint64_t> told_in_rotation_;  // This does the same for the entry into rotation.
+  bool has_passed_gate_ = false;
   std::uint64_t changes_seen_ = 0;
   Instant scan_at_ = kNever;
   Instant rests_until_{};

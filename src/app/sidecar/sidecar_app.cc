@@ -544,7 +544,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     silence_->poll();
     hangs_->poll();
     view_.count_dropped_logs(loop_.now(), log_);
-    if (failures_ != nullptr) failures_->poll();
+    if (failures_ != nullptr) failures_->poll(start_gate_->obstacle().empty());
     if (!config_writer_.servers().empty() && !std::exchange(file_told_, true)) {
       tell_core(
           [this](auto& core, Instant now, auto& out) { core.on_file_servers(now, config_writer_.servers(), out); });

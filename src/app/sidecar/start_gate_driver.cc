@@ -45,6 +45,13 @@ std::string_view StartGateDriver::unheard_source() const {
   return "etcd has not been read since the sidecar started";
 }
 
+/// A deployment of the proxies is one way to revoke a token, so the old proxies may still serve its tasks.
+bool StartGateDriver::is_revoked(std::string_view node) const {
+  const TrustDriver* const trust = sources_.gossip.trust();
+  const trust::Peer* const peer = trust == nullptr ? nullptr : trust->guard().roster().named(node);
+  return peer != nullptr && trust->ledger().is_revoked(peer->identity.grant.id);
+}
+
 std::vector<status::ReportedTask> StartGateDriver::reported_tasks() const {
   const sidecar::Registry& registry = sources_.core.registry();
   std::set<std::pair<std::string_view, std::string_view>> in_file;
@@ -65,7 +72,7 @@ std::vector<status::ReportedTask> StartGateDriver::reported_tasks() const {
     const serf::Member& member = members[slot];
     const auto tag = [&member](std::string_view name) { return wire::tag_value(member.meta(), name); };
     if (member.status != serf::Status::kAlive || member.role() != MemberRole::kTask) continue;
-    if (tag("state") != "ready" || !tag(announce::kWishTag).empty()) continue;
+    if (tag("state") != "ready" || !tag(announce::kWishTag).empty() || is_revoked(member.name.view())) continue;
     const std::uint32_t id = registry.find(member.name.view());
     if (id != sidecar::Registry::kNone && registry[id].announcement.exists() && !registry[id].is_remembered()) continue;
     std::string_view backends = tag(admin::kBackendsTag).empty() ? admin::kDefaultBackend : tag(admin::kBackendsTag);

@@ -42,6 +42,7 @@ class StartGateDriver {
  private:
   [[nodiscard]] bool is_without_socket() const;
   [[nodiscard]] std::string_view unheard_source() const;
+  [[nodiscard]] bool is_revoked(std::string_view node) const;
   [[nodiscard]] std::vector<status::ReportedTask> reported_tasks() const;
   void ask_other_sidecars();
 

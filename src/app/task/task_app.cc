@@ -240,8 +240,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   /// `services` has a bit for each service in whose backend most tasks fail.
   void on_news(std::size_t service, const etcd::KeyNotices::News& news) {
-    if (news.has_served_well) track_records_.on_served_well(service);
-    if (news.is_ejected) track_records_.on_ejected(loop_.now(), service);
+    of_rotation_.add(loop_.now(), service, news.is_in_rotation, news.is_refused);
+    of_requests_.add(loop_.now(), service, news.has_served_well, news.fails_untried);
     if (!news.is_failure_shared) return;
     services_.on_shared_failure(service);
     drive_supervisor([this](Instant now) { supervisor_.on_shared_failure(now, supervisor_out_); });
@@ -659,7 +659,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             before_.command().is_running(),
             etcd_.has_all_keys(),
             renew_handler_.was_kept_out(),
-            track_records_.is_ejected_untried(loop_.now())};
+            of_requests_.is_bad(loop_.now()),
+            of_rotation_.is_bad(loop_.now())};
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {
@@ -742,7 +743,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const std::uint32_t rejected = std::exchange(to_replace_, 0);
     if (rejected != 0 && rejected == supervisor_.generation() && !is_renewing())
       drive_supervisor([this](Instant now) { supervisor_.restart_worker(now, supervisor_out_); });
-    etcd_.take_news([this](std::size_t service, const auto& news) { on_news(service, news); });
+    etcd_.take_news([this](std::size_t service, const auto& told) { on_news(service, told); });
     while (const auto verdict = drain_.poll()) {
       drive_supervisor([&](Instant now) { supervisor_.on_verdict(now, *verdict, supervisor_out_); });
     }
@@ -767,7 +768,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (query.name == announce::kSteerQuery) return on_steer(ref, query);
     if (query.name == kOutageNotice) return on_notice(ref, query, {.is_failure_shared = true});
     if (query.name == kServedNotice) return on_notice(ref, query, {.has_served_well = true});
-    if (query.name == kEjectedNotice) return on_notice(ref, query, {.is_ejected = true});
+    if (query.name == kFailsNotice) return on_notice(ref, query, {.fails_untried = true});
     if (query.name != announce::kSolicitQuery) return;
     announcements_.on_solicit(ref, query.source.view(), query.payload.view());
   }
@@ -836,7 +837,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.
   NoticeSender readmits_{loop_, gossip_};
-  task::TrackRecords track_records_{services_.size()};
+  task::TrackRecords of_rotation_{services_.size()};
+  task::TrackRecords of_requests_{services_.size()};
   announce::Wish wish_ = announce::Wish::kNone;
   std::uint32_t crashes_ = 0;  // As in its tags. With retries, `shoal rollout` may see no other sign of them.
   admin::TaskState state_tag_ = admin::TaskState::kStarting;

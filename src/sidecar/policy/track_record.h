@@ -1,4 +1,4 @@
-// A TrackRecord remembers whether a server has ever served well, or has been ejected before it did. The server's task
+// A TrackRecord remembers whether a server has ever served well, or has failed before it did. The server's task
 // is told, and fails `shoal health` in the second case, so that a platform does not replace good tasks with it.
 #pragma once
 
@@ -11,7 +11,7 @@ namespace shoal::sidecar {
 
 class TrackRecord {
  public:
-  enum class Verdict : std::uint8_t { kUntried, kEjected, kServedWell };
+  enum class Verdict : std::uint8_t { kUntried, kFailed, kServedWell };
 
   /// Adds the requests that have ended since the last reading of HAProxy's counters.
   void add(const Tally& ended) {
@@ -20,18 +20,20 @@ class TrackRecord {
     latest_ = latest_.at_most(kRequestsKept) + share::Outcomes{answered, static_cast<double>(ended.failures())};
     if (latest_.requests >= kRequestsMin && latest_.share() <= kFailingShareMax) verdict_ = Verdict::kServedWell;
   }
-  void on_ejected() {
+  /// Call this if the server is ejected, or if it fails most requests that its peers serve.
+  void blame() {
     latest_ = {};
-    if (verdict_ == Verdict::kUntried) verdict_ = Verdict::kEjected;
+    if (verdict_ == Verdict::kUntried) verdict_ = Verdict::kFailed;
   }
-  /// Withdraws the blame for an ejection.
   void excuse() {
-    if (verdict_ == Verdict::kEjected) verdict_ = Verdict::kUntried;
+    if (verdict_ == Verdict::kFailed) verdict_ = Verdict::kUntried;
   }
 
   [[nodiscard]] Verdict verdict() const { return verdict_; }
+  [[nodiscard]] bool fails_most() const { return latest_.bad >= kFailuresMin && latest_.share() > 0.5; }
 
  private:
+  static constexpr double kFailuresMin = 5;  // An ejection needs at least as many.
   // A server that fails 30% of its requests begins with ten good ones about once in 35 starts.
   static constexpr double kRequestsMin = 10;
   // This is half of the smallest share of failures for which a server is ejected.

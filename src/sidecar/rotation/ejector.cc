@@ -102,24 +102,39 @@ void Ejector::follow_outage(Instant now, std::span<const std::uint32_t> rows, co
   }
 }
 
-/// An outage counts as shared only if no server is spared. The two thirds of follow_outage() would not do here, because
-/// a bad version can have that many of the servers during a deployment.
+/// During a deployment, a bad version can have most of the servers. They then excuse each other in the comparison with
+/// peers, the removal floor keeps some, and follow_outage() sees an outage. So a track record is measured against the
+/// servers that have served well, and an outage counts as shared only if no server is spared.
 void Ejector::follow_track_records(Instant now, std::span<const std::uint32_t> rows) {
   using Verdict = TrackRecord::Verdict;
-  bool has_failing = false;
-  bool has_spared = false;
+  struct {
+    bool any = false;
+    bool proven = false;
+  } failing, spared;
   for (const std::uint32_t row : rows) {
     Server& server = table_[row];
     if (!is_judged(server)) continue;
     const Verdict before = server.track_record.verdict();
     server.track_record.add(server.traffic().last());
-    if (server.track_record.verdict() != before) ++servers_proven_;
-    if (server.track_record.verdict() == Verdict::kEjected) continue;
-    (server.outlier().health(now) == Health::kGood ? has_spared : has_failing) = true;
+    const Verdict verdict = server.track_record.verdict();
+    if (verdict != before) ++verdict_changes_;
+    if (verdict == Verdict::kFailed) continue;
+    const bool is_good = server.outlier().health(now) == Health::kGood && !server.track_record.fails_most();
+    auto& kind = is_good ? spared : failing;
+    kind = {true, kind.proven || verdict == Verdict::kServedWell};
   }
-  if (has_spared || !has_failing) return;
-  backends_[table_[rows[0]].backend_number].excuses_until = now + kOutageSpread;
-  for (const std::uint32_t row : rows) table_[row].track_record.excuse();
+  Backend& backend = backends_[table_[rows[0]].backend_number];
+  const bool is_shared = failing.any && !spared.any;
+  if (is_shared) backend.excuses_until = now + kOutageSpread;
+  const bool blames = spared.proven && now >= backend.excuses_until && is_on(table_[rows[0]].backend.view());
+  for (const std::uint32_t row : rows) {
+    Server& server = table_[row];
+    const bool was_just_ejected = server.ejection.level(now) == 1 && now - server.ejection.began_at < kOutageSpread;
+    if (is_shared && (failing.proven || was_just_ejected)) server.track_record.excuse();
+    if (!blames || server.track_record.verdict() != Verdict::kUntried || !server.track_record.fails_most()) continue;
+    server.track_record.blame();
+    ++verdict_changes_;
+  }
 }
 
 void Ejector::lift(Instant now, const TaskRecord& task) {
@@ -212,7 +227,7 @@ void Ejector::eject(Instant now, Server& server, Reporter& report) {
   // it is still slow, it delays some requests, and frequent returns would raise the 99th percentile of response times.
   state.begin(now, rng_, state.cause == Outlier::kSlow ? 2 : 1);
   if (now < backends_[server.backend_number].pardons_until) state.pardon(now);
-  if (now >= backends_[server.backend_number].excuses_until) server.track_record.on_ejected();
+  if (now >= backends_[server.backend_number].excuses_until) server.track_record.blame();
   server.stats->start_afresh();
   ++backends_[server.backend_number].ejections;
   report.status_changed(server);

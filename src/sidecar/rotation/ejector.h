@@ -47,8 +47,8 @@ class Ejector {
   [[nodiscard]] std::uint64_t ejections(std::uint32_t backend_number) const {
     return backends_[backend_number].ejections;
   }
-  /// Returns a number that grows whenever a server has served well for the first time.
-  [[nodiscard]] std::uint64_t servers_proven() const { return servers_proven_; }
+  /// Returns a number that grows whenever the counters change a server's track record.
+  [[nodiscard]] std::uint64_t verdict_changes() const { return verdict_changes_; }
 
  private:
   struct Backend {
@@ -57,7 +57,7 @@ class Ejector {
     EjectionPause for_clients;
     bool is_in_outage;
     Instant pardons_until;
-    Instant excuses_until;  // Until this time, an ejection does not enter a server's track record.
+    Instant excuses_until;  // Until this time, no track record is blamed.
   };
 
   [[nodiscard]] bool is_on_for(Outlier cause, std::string_view backend) const;
@@ -74,7 +74,7 @@ class Ejector {
   PlanSchedule& schedule_;
   const BackendCatalog& catalog_;
   Rng rng_;
-  std::uint64_t servers_proven_ = 0;
+  std::uint64_t verdict_changes_ = 0;
   ZeroedArray<Backend> backends_{ServerTable::kBackendsMax + 1};
 };
 

@@ -17,6 +17,13 @@ void HealthChecks::on_table() {
 }
 
 bool HealthChecks::checks_first(const Server& server) const {
+  const haproxy::ServerOptions& options = backends_.server_options(server.backend.view());
+  const bool uses_tls = server.speaks_tls || options.text().find("ssl") != std::string_view::npos;
+  // Such a check includes the handshake.
+  return checks_application(server) || (uses_tls && options.has_check() && !server.slot.exists());
+}
+
+bool HealthChecks::checks_application(const Server& server) const {
   if (options_.check_first || shows_application_check_[server.backend_number]) return true;
   if (backends_.options().config(server.backend.view()).has_application_check) return true;
   if (server.slot.exists()) return server.observed().checks_elsewhere;
@@ -26,7 +33,7 @@ bool HealthChecks::checks_first(const Server& server) const {
 
 bool HealthChecks::only_connects(const Server& server) const {
   const Observed& observed = server.observed();
-  if (!observed.has_check || observed.is_check_disabled || checks_first(server)) return false;
+  if (!observed.has_check || observed.is_check_disabled || checks_application(server)) return false;
   if (server.slot.exists()) return observed.check_kind == haproxy::CheckKind::kConnect;
   const haproxy::ServerOptions& options = backends_.server_options(server.backend.view());
   const auto has = [&](std::string_view word) { return options.text().find(word) != std::string_view::npos; };

@@ -54,6 +54,8 @@ class HealthChecks {
   void on_failing_row(Server& server, std::string_view reply, Reporter& report) const;
 
  private:
+  [[nodiscard]] bool checks_application(const Server& server) const;
+
   const Options& options_;
   const BackendCatalog& backends_;
   ServerTable& table_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 
 namespace shoal::status {
@@ -13,21 +12,25 @@ class ServedElsewhere {
  public:
   ServedElsewhere(const admin::SidecarServers& list, std::string_view default_backend) {
     for (const admin::Server& server : list.servers) {
-      if (server.state != admin::ServerState::kServing && server.state != admin::ServerState::kStandby) continue;
+      const bool is_held = server.state == admin::ServerState::kHeld;
+      if (!is_held && server.state != admin::ServerState::kServing && server.state != admin::ServerState::kStandby)
+        continue;
       // A task that names no backend joins each sidecar's default backend, which may have another name there.
       for (const std::string_view backend : {std::string_view(server.pool), default_backend}) {
-        served_.emplace(backend, server.address);
-        served_.emplace(backend, server.node);
+        is_held_[{backend, server.address}] = is_held;
+        is_held_[{backend, server.node}] = is_held;
       }
     }
   }
 
   [[nodiscard]] bool has(const ReportedTask& task) const {
-    return served_.contains({task.backend, task.address.empty() ? task.node : task.address});
+    const auto found = is_held_.find({task.backend, task.address.empty() ? task.node : task.address});
+    // The removal floor also holds a task that is merely gone.
+    return found != is_held_.end() && (!found->second || task.is_unready);
   }
 
  private:
-  std::set<std::pair<std::string_view, std::string_view>> served_;
+  std::map<std::pair<std::string_view, std::string_view>, bool> is_held_;
 };
 
 struct BackendTally {
@@ -58,8 +61,9 @@ std::vector<ReportedTask> announced_tasks(const sidecar::Core& core,
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];
     if (!record.used || !record.announcement.exists() || !record.is_present() || record.is_remembered()) continue;
-    const bool is_ready = record.announcement->state == announce::TaskState::kReady && !record.departs();
-    if (!is_ready || record.wish != announce::Wish::kNone || core.registry().claim_of(record).is_taken()) continue;
+    const bool is_ready = record.announcement->state == announce::TaskState::kReady;
+    if ((!is_ready && record.servable) || record.departs() || record.wish != announce::Wish::kNone) continue;
+    if (core.registry().claim_of(record).is_taken()) continue;
     const announce::Standing standing = core.standing(record, record.announcement->generation);
     if (standing.by_operator) continue;
     out.push_back({.backend = std::string(record.announcement->pool.view()),
@@ -67,7 +71,8 @@ std::vector<ReportedTask> announced_tasks(const sidecar::Core& core,
                    .address = std::string(to_text(record.endpoint()).view()),
                    .is_served = is_in_file ? is_in_file(record) : standing.in_rotation && !standing.lacks_route,
                    .is_excluded = objection(record, core.options().policy) == sidecar::Objection::kPoolNotAllowed,
-                   .reason = std::string(standing.reason_text.view())});
+                   .is_unready = !is_ready,
+                   .reason = std::string(is_ready ? standing.reason_text.view() : "HAProxy cannot take its server")});
   }
   return out;
 }

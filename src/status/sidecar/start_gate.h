@@ -18,14 +18,16 @@
 
 namespace shoal::status {
 
-/// Describes a task in one of its backends. The task is ready, and no operator has taken it out.
+/// Describes a task in one of its backends. No operator has taken it out, and it is ready unless `is_unready` is set.
 struct ReportedTask {
   std::string backend;
   std::string node{};     // This is empty for a key in etcd.
   std::string address{};  // This is empty if the sidecar has no announcement from the task.
   bool is_served = false;
   bool is_excluded = false;  // True if haproxy.backends says that this sidecar is not meant for the backend.
-  std::string reason{};      // This says why the task is not served, if the sidecar knows.
+  // An unready task counts only if this sidecar could not serve it after its recovery either.
+  bool is_unready = false;
+  std::string reason{};  // This says why the task is not served, if the sidecar knows.
 };
 
 /// Lists the tasks that have announced themselves, or have a key in etcd. `is_in_file` stands in for HAProxy's table if

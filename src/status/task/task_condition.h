@@ -28,7 +28,8 @@ struct TaskCondition {
   bool has_earlier_keys = false;  // True if etcd still has all keys of the task, though perhaps with earlier values.
   // True if the last failed renewal had a ready worker, which only did not get into rotation.
   bool was_renewal_kept_out = false;
-  bool is_ejected_untried = false;  // True if a sidecar has ejected the task, which has never served well.
+  bool fails_untried = false;  // True if the task fails requests that its peers serve, and has never served well.
+  bool is_refused = false;     // True if a sidecar refuses the task's key in etcd, and none has ever served it.
 };
 
 [[nodiscard]] admin::TaskState task_state_of(task::Supervisor::State state);

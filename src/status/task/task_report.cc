@@ -20,7 +20,8 @@ admin::TaskFacts health_facts(const TaskReport& report, Instant since, std::stri
   out.worker_fault = report.own.worker_fault;
   out.has_sidecars = report.sidecars.sidecars_here() > 0;
   out.idle_reason = why_idle(report.sidecars);
-  out.is_ejected_untried = report.own.is_ejected_untried;
+  out.fails_untried = report.own.fails_untried;
+  out.is_refused = report.own.is_refused;
   out.by_hand = report.is_out_by_hand();
   return out;
 }

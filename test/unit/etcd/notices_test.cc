@@ -23,7 +23,10 @@ struct Exchange {
   }
   /// Returns true if nothing is polled any more, once the task knows that it has served well.
   [[nodiscard]] bool becomes_idle(std::int64_t lease = kLease) {
-    sidecar.tell_track_record(now, "a", lease, true);
+    sidecar.tell(now, "a", {lease, Flag::kInRotation});
+    pass(LeaseFlags::kTtl);
+    static_cast<void>(task.take_news(now));
+    sidecar.tell(now, "a", {lease, Flag::kServedWell});
     pass(LeaseFlags::kTtl);
     return task.take_news(now).has_served_well && task.next_deadline() == kNever && sidecar.next_deadline() == kNever;
   }
@@ -72,15 +75,15 @@ TEST_CASE_FIXTURE(Exchange, "each `shoal ready` ends one ejection") {
   CHECK(becomes_idle());
 }
 
-TEST_CASE_FIXTURE(Exchange, "a task that has long been without requests still learns its track record") {
+TEST_CASE_FIXTURE(Exchange, "a task that has long been without requests still learns what the sidecars say") {
   task.follow(now, kLease, false);
   pass(1h);
-  CHECK(!task.take_news(now).is_ejected);
+  CHECK(!task.take_news(now).is_refused);
   for (int scan = 0; scan < 5; ++scan) {
-    sidecar.tell_track_record(now, "a", kLease, false);
+    sidecar.tell(now, "a", {kLease, Flag::kRefused});
     pass(2s);
   }
-  CHECK(task.take_news(now).is_ejected);
+  CHECK(task.take_news(now).is_refused);
   pass(10min);
   CHECK(becomes_idle());
 }

@@ -44,6 +44,15 @@ TEST_CASE("A sidecar must serve half as many of a backend's tasks as any other")
   CHECK(!passes(tasks, {serving(tasks)}));
 }
 
+TEST_CASE("A server that the removal floor holds elsewhere counts only for an unready task") {
+  Tasks tasks = {task("a", "1", true), task("b", "2", false)};
+  Lists others = {serving(tasks)};
+  others[0].servers[1].state = admin::ServerState::kHeld;
+  CHECK(passes(tasks, others));
+  tasks[1].is_unready = true;
+  CHECK(!passes(tasks, others));
+}
+
 TEST_CASE("The default backend may have another name at another sidecar") {
   CHECK(!passes({task("a", "1", true), task("shoal", "2", false)}, {serving({task("old", "2", true)})}));
   CHECK(passes({task("a", "1", true), task("b", "1", false)}, {serving({task("a", "1", true)})}));

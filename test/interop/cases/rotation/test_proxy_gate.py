@@ -67,6 +67,7 @@ def wrong_proxies(fleet):
         new("no-backend", ["other"]): "has no backend",
         new("one-backend", ["web"]): "serves 0 of the 1 tasks of the backend `api`.*has no backend",
         new("bad-check", edit=("\nbackend api ", "\nbackend api\n    option httpchk GET /broken\n#")): "health check",
+        new("tls", more={"haproxy": {"server_options": "check ssl verify none"}}): "health check",
         new("low-level", edit=("level admin", "level operator")): "level admin",
         new("static", edit=("\nbackend api ", "\nbackend api\n    balance static-rr\n#")): "backend `api`",
         new("not-listed", more={"haproxy": {"backends": ["other"], "default_backend": "other"}}): "haproxy.backends",
@@ -162,3 +163,11 @@ def test_proxies_with_another_trust_secret_fail_their_gate(scene):
     good = TokenProxy(scene, "good", [old], SECRET, keyed)
     wait_passes(good)
     check(good.in_rotation("web") == {"web-1"}, "the gate has passed before HAProxy had its server")
+
+
+@test(seconds=120)
+def test_a_new_proxy_that_revokes_a_token_passes_its_gate(scene):
+    old = TokenProxy(scene, "old", secret=SECRET)
+    token = old.token(f"--route {APP} --backend web")
+    serving(scene, old, "web-1", token)
+    wait_passes(TokenProxy(scene, "new", [old], SECRET, {"trust": {"revoked": [token.id]}}))

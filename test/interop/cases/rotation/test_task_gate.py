@@ -1,8 +1,7 @@
 """Tests that a task fails `shoal health` if it is ejected without ever having served well, and only then."""
-from rig import check, hold_true, test, wait_until
+from rig import check, hold_true, merged, test, wait_until
 from rig.cli.blockers import ask
 from rig.shares.services import Service, Site
-from rig.workers import EJECT
 
 # A task learns of an ejection within about 2 s.
 LONGER_THAN_A_NOTICE = 4
@@ -27,7 +26,7 @@ def wait_ejected(site, task):
 
 
 def check_bad_version_fails(scene, by_etcd):
-    site = Site(scene, ["web"], by_etcd=by_etcd, more=EJECT)
+    site = Site(scene, ["web"], by_etcd=by_etcd)
     web = Service(site, "web")
     old = web.start("v1", 4)
     failing, = web.start("v2", mode="status=500")
@@ -54,7 +53,7 @@ def check_bad_version_fails(scene, by_etcd):
 
 
 def check_shared_outage_fails_none(scene, by_etcd):
-    site = Site(scene, ["web"], by_etcd=by_etcd, more=EJECT)
+    site = Site(scene, ["web"], by_etcd=by_etcd)
     web = Service(site, "web")
     tasks = web.start("v1", 4, mode="status=500")
     visitors = web.visitors(40)
@@ -63,6 +62,41 @@ def check_shared_outage_fails_none(scene, by_etcd):
     wait_ejected(site, tasks[0])
     web.set("", tasks[:1])
     hold_true(lambda: is_healthy(*tasks), LONGER_THAN_A_NOTICE, "the health after the outage", every=0.5)
+    visitors.stop()
+
+
+def check_unusable_tasks_fail(scene, by_etcd):
+    site = Site(scene, ["web"], by_etcd=by_etcd)
+    good = Service(site, "web").start("v1", 2)
+    mistakes = {"misspelt": {"backend": "wbe"}, "no-tls": {"backend": "web", "protocol": "https"}}
+    bad = [scene.task(site.sidecar, name, more=merged(site.of_tasks, {"task": own})) for name, own in mistakes.items()]
+    for task in bad:
+        wait_until(lambda t=task: "rotation" in ask(t, "health")[1] and not is_healthy(t), 30,
+                   f"{task.name} to fail `shoal health`", every=0.3)
+    hold_true(lambda: not any(map(is_healthy, bad)) and is_healthy(*good), 12, "the verdicts", every=1)
+
+
+@test(seconds=120)
+def test_a_task_that_haproxy_cannot_use_is_unhealthy(scene):
+    check_unusable_tasks_fail(scene, by_etcd=False)
+
+
+@test(seconds=120)
+def test_a_task_in_etcd_that_haproxy_cannot_use_is_unhealthy(scene):
+    check_unusable_tasks_fail(scene, by_etcd=True)
+
+
+@test(seconds=120)
+def test_a_bad_version_is_unhealthy_although_it_has_most_of_the_tasks(scene):
+    web = Service(Site(scene, ["web"]), "web")
+    old = web.start("v1", 2)
+    bad = web.start("v2", 4, mode="status=500")
+    visitors = web.visitors(30)
+    for task in bad:
+        wait_unhealthy(task)
+    check(is_healthy(*old), "a good task is unhealthy")
+    web.stop(old)
+    hold_true(lambda: not any(map(is_healthy, bad)), 8, "the verdicts without the old version", every=1)
     visitors.stop()
 
 
