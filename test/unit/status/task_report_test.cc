@@ -31,12 +31,13 @@ struct ReadyTask {
   }
   /// Simulates a sidecar that joins the cluster and responds to the task's announcement. The sidecar accepts the task
   /// if `refusal` is empty.
-  void hear(std::string_view sidecar, std::string_view refusal = {}) {
+  void hear(std::string_view sidecar, std::string_view refusal = {}, bool by_operator = false) {
     send(sidecars.on_sidecar(now, sidecar, {IpAddress::v4(10, 0, 0, ++hosts), 7946}, MemberStatus::kAlive, true));
     announce::AnnounceAnswer answer;
     answer.accepted = refusal.empty();
     if (!answer.accepted) answer.reason = announce::Reason::kFix;
     answer.reason_text.assign_cut(refusal);
+    answer.by_operator = by_operator;
     std::array<std::uint8_t, announce::kPayloadBytesMax> memory{};
     send(sidecars.on_response(now, token, sidecar, encode(answer, memory)));
     observe_rotation(sidecars, own, latch);
@@ -92,7 +93,7 @@ TEST_CASE_FIXTURE(ReadyTask, "a refusal is listed first, and is an error even if
 }
 
 TEST_CASE_FIXTURE(ReadyTask, "an operator's mark is no fault, and outlasts a new announcement") {
-  hear("a", "an operator has put the server into drain");
+  hear("a", "an operator has put the server into drain", true);
   CHECK(report().health().healthy);
   CHECK(report().servers(task).at(0).state == ServerState::kOut);
   CHECK(first_sidecar().state == "out");

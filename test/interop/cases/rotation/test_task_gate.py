@@ -2,6 +2,7 @@
 from rig import check, hold_true, merged, test, wait_until
 from rig.cli.blockers import ask
 from rig.shares.services import Service, Site
+from rig.workers import EJECT
 
 # A task learns of an ejection within about 2 s.
 LONGER_THAN_A_NOTICE = 4
@@ -26,7 +27,7 @@ def wait_ejected(site, task):
 
 
 def check_bad_version_fails(scene, by_etcd):
-    site = Site(scene, ["web"], by_etcd=by_etcd)
+    site = Site(scene, ["web"], by_etcd=by_etcd, more=EJECT)
     web = Service(site, "web")
     old = web.start("v1", 4)
     failing, = web.start("v2", mode="status=500")
@@ -53,7 +54,7 @@ def check_bad_version_fails(scene, by_etcd):
 
 
 def check_shared_outage_fails_none(scene, by_etcd):
-    site = Site(scene, ["web"], by_etcd=by_etcd)
+    site = Site(scene, ["web"], by_etcd=by_etcd, more=EJECT)
     web = Service(site, "web")
     tasks = web.start("v1", 4, mode="status=500")
     visitors = web.visitors(40)
@@ -66,7 +67,7 @@ def check_shared_outage_fails_none(scene, by_etcd):
 
 
 def check_unusable_tasks_fail(scene, by_etcd):
-    site = Site(scene, ["web"], by_etcd=by_etcd)
+    site = Site(scene, ["web"], by_etcd=by_etcd, more=EJECT)
     good = Service(site, "web").start("v1", 2)
     mistakes = {"misspelt": {"backend": "wbe"}, "no-tls": {"backend": "web", "protocol": "https"}}
     bad = [scene.task(site.sidecar, name, more=merged(site.of_tasks, {"task": own})) for name, own in mistakes.items()]
@@ -88,7 +89,7 @@ def test_a_task_in_etcd_that_haproxy_cannot_use_is_unhealthy(scene):
 
 @test(seconds=120)
 def test_a_bad_version_is_unhealthy_although_it_has_most_of_the_tasks(scene):
-    web = Service(Site(scene, ["web"]), "web")
+    web = Service(Site(scene, ["web"], more=EJECT), "web")
     old = web.start("v1", 2)
     bad = web.start("v2", 4, mode="status=500")
     visitors = web.visitors(30)
