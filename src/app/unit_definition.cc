@@ -136,7 +136,8 @@ config::Sources UnitDefinition::sources(Variables variables) const {
 }
 
 std::string UnitDefinition::file_open_to_others(const config::Loaded& loaded) const {
-  if (!invocation_.file.empty() && !reactor::can_only_root_change(invocation_.file)) return invocation_.file;
+  const auto is_open = [](const std::string& path) { return !reactor::part_open_to_others(path).empty(); };
+  if (!invocation_.file.empty() && is_open(invocation_.file)) return invocation_.file;
   // An application may own a file of its variables, as long as no variable describes the task's services.
   const bool has_services_in_variables =
       std::any_of(loaded.values.begin(), loaded.values.end(), [](const config::Given& value) {
@@ -148,8 +149,7 @@ std::string UnitDefinition::file_open_to_others(const config::Loaded& loaded) co
   const config::Given* const options = loaded.value_of("task.route_option");
   const bool may_hide_variable = options != nullptr && options->origin.kind == config::Origin::Kind::kFlag;
   if (!has_services_in_variables && !has_variable_in_command_ && !may_hide_variable) return {};
-  const auto open = std::find_if_not(environment_files_.begin(), environment_files_.end(),
-                                     [](const std::string& path) { return reactor::can_only_root_change(path); });
+  const auto open = std::find_if(environment_files_.begin(), environment_files_.end(), is_open);
   return open == environment_files_.end() ? "" : *open;
 }
 

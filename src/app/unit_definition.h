@@ -20,6 +20,8 @@ class UnitDefinition {
 
   /// Returns the sources of the unit's settings, which refer to this object and to `variables`.
   [[nodiscard]] config::Sources sources(Variables variables) const;
+  /// Returns an empty string if the unit has no settings file.
+  [[nodiscard]] const std::string& settings_file() const { return invocation_.file; }
   /// Returns true if shoal-task-user@ should have chosen the unit's user and directory, and has not.
   [[nodiscard]] bool lacks_own_user() const { return lacks_own_user_; }
   /// Returns a file through which a user other than root could choose the task's routes, or an empty string.

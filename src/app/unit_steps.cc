@@ -2,30 +2,44 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
+#include <map>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "app/cli/output.h"
 #include "app/common/host_proxy.h"
 #include "app/common/host_settings.h"
+#include "app/common/process.h"
 #include "app/common/trust_settings.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/unit_definition.h"
 #include "app/unit_environment.h"
 #include "base/base64.h"
+#include "base/words.h"
 #include "config/environment_file.h"
 #include "config/limits.h"
+#include "config/private_ranges.h"
 #include "config/values.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
+#include "reactor/fs/root_only.h"
 #include "reactor/net/tcp_table.h"
+#include "reactor/process/subprocess.h"
 #include "reactor/system.h"
+#include "trust/ledger.h"
 
 namespace shoal::app {
 namespace {
 
 constexpr std::size_t kUnitFilesMax = 65'536;
+// The command itself waits up to 3 s for other proxies.
+constexpr Duration kRevokeCommandWait = 10s;
+constexpr Duration kRevokeRetryAfter = 50ms;
+constexpr Duration kControlSocketWait = 10s;
+constexpr std::string_view kIssuedPrefix = "token-";
 constexpr const char* kProxySettingsFile = "/etc/shoal/proxy.toml";
 /// This names the gossip port of a task's proxy. A unit has it if it gets a token whenever that proxy wants one.
 constexpr const char* kProxyPortVariable = "SHOAL_UNIT_PROXY_PORT";
@@ -92,6 +106,111 @@ Result<void> save_tokens(const std::string& unit, const std::string& port, const
                                                     assignment(kNextTokenVariable, next));
 }
 
+std::string absolute_path_of(const std::string& path) {
+  return path.empty() || path.starts_with('/') ? path : reactor::real_path(".") + "/" + path;
+}
+
+bool is_missing(const std::string& path) {
+  const Result<std::string> bytes = reactor::read_file(path, 0);
+  return !path.empty() && !bytes.ok() && bytes.error().code == ENOENT;
+}
+
+std::int64_t seconds_of_clock() { return reactor::wall_clock_ms() / 1000; }
+
+/// The proxy cannot hear this unit's task, which would wait out its whole drain. A second stop signal ends the drain,
+/// and systemd sends none to a task that is already stopping.
+void restart_unheard(const std::string& unit, const std::string& why) {
+  if (!systemctl({"--quiet", "is-active", "--", unit}).ok()) return;
+  print_problem("", "restarting " + unit + " " + why);
+  for (const char* signal : {"--signal=INT", "--signal=TERM"}) {
+    static_cast<void>(systemctl({"kill", "--kill-who=main", signal, "--", unit}));
+  }
+  const Result<std::string> queued = systemctl({"--no-block", "restart", "--", unit});
+  if (!queued.ok()) print_problem("warning: ", queued.error().message);
+}
+
+// ---- former tokens
+
+/// Issued is the content of a file token-ID.
+struct Issued {
+  trust::TokenId id = 0;
+  std::uint16_t port = 0;
+  std::string unit;
+  std::string settings_file;
+  std::string blank_token;  // This has the token's grant but not its secret, so it may stand in a command line.
+};
+
+Result<void> save_issued(const Issued& token) {
+  return save_for_root(
+      std::string(trust::kUnitsDirectory).append("/").append(kIssuedPrefix).append(trust::id_text(token.id)),
+      std::to_string(token.port) + "\n" + token.unit + "\n" + token.settings_file + "\n" + token.blank_token + "\n");
+}
+
+std::vector<Issued> issued_tokens() {
+  const auto files = reactor::regular_files_in(std::string(trust::kUnitsDirectory), kUnitFilesMax);
+  if (!files.ok()) return {};
+  std::vector<Issued> out;
+  for (const std::string& file : files.value()) {
+    const auto id = file.starts_with(kIssuedPrefix) ? trust::parse_id(file.substr(kIssuedPrefix.size())) : std::nullopt;
+    if (!id) continue;
+    const auto bytes = reactor::read_file(std::string(trust::kUnitsDirectory) + "/" + file, config::kFileBytesMax);
+    if (!bytes.ok()) continue;
+    std::string_view rest = bytes.value();
+    Issued& token = out.emplace_back(Issued{.id = *id});
+    const std::string_view port = take_until(rest, '\n');
+    std::from_chars(port.begin(), port.end(), token.port);
+    for (std::string* line : {&token.unit, &token.settings_file, &token.blank_token}) *line = take_until(rest, '\n');
+  }
+  return out;
+}
+
+/// A proxy reports that it is ready shortly before it opens its control socket, so this tries for `patience`.
+reactor::ProcessResult run_revoke(const HostProxy& proxy, const Issued& token, Duration patience) {
+  for (Duration waited{};; waited += kRevokeRetryAfter) {
+    reactor::SpawnOptions command;
+    command.argv = {"/proc/self/exe", "token", "revoke", token.blank_token, "--control-socket", proxy.control_socket};
+    command.without_stdin = true;
+    reactor::ProcessResult result = reactor::run_to_end(std::move(command), kRevokeCommandWait);
+    if (result.status != kExitUnavailable || waited >= patience) return result;
+    std::this_thread::sleep_for(kRevokeRetryAfter);
+  }
+}
+
+void revoke_at(const HostProxy& proxy, const std::vector<Issued>& tokens, Duration patience) {
+  trust::Ledger ledger;
+  // Even root's step in a task's unit has mounts that hide the directories of other dynamic users.
+  const Result<std::string> bytes =
+      reactor::read_file("/proc/1/root" + proxy.ledger_file, trust::Ledger::kFileBytesMax);
+  if (bytes.ok()) static_cast<void>(ledger.load(bytes.value(), seconds_of_clock()));
+  for (const Issued& token : tokens) {
+    if (ledger.is_revoked(token.id)) continue;
+    const std::string what = "the former token " + trust::id_text(token.id) + " of " + token.unit;
+    const reactor::ProcessResult result = run_revoke(proxy, token, patience);
+    // The next step goes on with the others, so that a proxy that hangs delays this one only once.
+    if (!result.succeeded()) return print_problem("warning: ", what + " may still work: " + result.output);
+    print_problem("", what + " is revoked");
+  }
+}
+
+void revoke_former_tokens(Duration patience = {}) {
+  std::map<std::uint16_t, std::vector<Issued>> former;
+  for (const Issued& token : issued_tokens()) {
+    const SavedUnit saved(token.unit);
+    if (saved.next && saved.next->credential.grant.id == token.id) {
+      if (!is_missing(token.settings_file)) continue;
+      // A unit that still runs then keeps trying to start, and gets a new token as soon as its file is back.
+      reactor::remove_file(variables_path_of(token.unit));
+      restart_unheard(token.unit, "because " + token.settings_file + " is gone");
+    }
+    former[token.port].push_back(token);
+  }
+  if (!is_packaged_proxy_running()) return;
+  for (const auto& [port, tokens] : former) {
+    const Result<HostProxy> proxy = host_proxy_at(port);
+    if (proxy.ok() && !proxy.value().secrets.empty()) revoke_at(proxy.value(), tokens, patience);
+  }
+}
+
 // ---- the proxy
 
 bool is_postponed() { return reactor::owner_of(kPostponementFile).has_value(); }
@@ -109,8 +228,31 @@ std::uint16_t gossip_port_of(const config::Config& proxy) {
   return proxy.gossip.bind.port.value_or(config::kGossipPort);
 }
 
+/// Returns the address at which this machine's tasks join the proxy.
+Endpoint seed_of(const config::Config& proxy) {
+  const IpAddress& bound = proxy.gossip.bind.addr;
+  if (!bound.is_unspecified()) return {bound, gossip_port_of(proxy)};
+  // Other machines could not reach a task that has joined on loopback.
+  std::vector<IpAddress> own = host_addresses();
+  std::erase_if(own, [&bound](const IpAddress& one) {
+    return one.is_loopback() || one.is_link_local() || (bound.is_v4() && !one.is_v4());
+  });
+  auto chosen = std::find(own.begin(), own.end(), proxy.gossip.advertise.addr);
+  if (chosen == own.end()) chosen = std::find_if_not(own.begin(), own.end(), config::is_public);
+  if (chosen == own.end()) chosen = own.begin();
+  return {own.empty() ? IpAddress::v4(127, 0, 0, 1) : *chosen, gossip_port_of(proxy)};
+}
+
+/// A proxy that is opened to other machines keeps giving tokens. One that was open from the start gives none.
+bool gives_tokens(const config::Config& proxy) {
+  if (!proxy.trust.is_enforced()) return false;
+  const std::vector<Issued> issued = issued_tokens();
+  const auto is_for_proxy = [&proxy](const Issued& token) { return token.port == gossip_port_of(proxy); };
+  return serves_only_this_machine(proxy) || std::any_of(issued.begin(), issued.end(), is_for_proxy);
+}
+
 Result<HostProxy> record_of(const config::Config& config) {
-  if (!config.trust.is_enforced() || !serves_only_this_machine(config)) return HostProxy{};
+  if (!gives_tokens(config)) return HostProxy{};
   Result<trust::RootSecrets> secrets = existing_secrets(config.trust);
   if (!secrets.ok()) return secrets.error();
   if (secrets.value().empty()) {
@@ -122,8 +264,10 @@ Result<HostProxy> record_of(const config::Config& config) {
   const Result<serf::KeyList> keys = load_gossip_keys(config.gossip);
   std::string key = trust::gossip_key_of(secrets.value().back());
   if (keys.ok()) key = keys.value().empty() ? "" : as_text(keys.value()[0].view());
-  HostProxy out{secrets.value(), way_in(config, key), config.haproxy.backend};
-  out.way.seeds = {std::string(to_text(Endpoint{config.gossip.bind.addr, gossip_port_of(config)}).view())};
+  HostProxy out{secrets.value(), way_in(config, key), config.haproxy.backend,
+                absolute_path_of(ledger_path(config.trust)), config.control.socket};
+  if (out.control_socket.empty()) out.control_socket = "@shoal/sidecar-" + std::to_string(gossip_port_of(config));
+  out.way.seeds = {std::string(to_text(seed_of(config)).view())};
   return out;
 }
 
@@ -146,12 +290,12 @@ Result<HostProxy> proxy_for_units(std::uint16_t port) {
   return started_meanwhile.ok() ? started_meanwhile : expected;
 }
 
-Result<std::uint16_t> gossip_port_of(const UnitStep& step) {
+Result<config::Config> settings_of(const UnitStep& step) {
   const Result<UnitDefinition> definition = UnitDefinition::of(step.unit, step.variables, step.commands);
   if (!definition.ok()) return definition.error();
   const config::Loaded loaded = config::load(definition.value().sources(step.variables));
   if (!loaded.errors.empty()) return Error{0, loaded.errors.front().text};
-  return gossip_port_of(loaded.config);
+  return loaded.config;
 }
 
 Result<void> restart_unfitting_tasks(std::uint16_t port, const HostProxy& proxy) {
@@ -161,11 +305,10 @@ Result<void> restart_unfitting_tasks(std::uint16_t port, const HostProxy& proxy)
     if (!file.ends_with(".service.env")) continue;
     const std::string unit = file.substr(0, file.rfind('.'));
     const SavedUnit saved(unit);
-    const bool fits = proxy.secrets.empty() ? !saved.held : saved.has_token_of(proxy);
-    if (fits || saved.port != std::to_string(port) || !systemctl({"--quiet", "is-active", "--", unit}).ok()) continue;
-    print_problem("", "restarting " + unit + (proxy.secrets.empty() ? " without its token" : " with a token"));
-    const Result<std::string> queued = systemctl({"--no-block", "try-restart", "--", unit});
-    if (!queued.ok()) print_problem("warning: ", queued.error().message);
+    const bool fits =
+        proxy.secrets.empty() ? !saved.held : saved.has_token_of(proxy) && saved.held->way.seeds == proxy.way.seeds;
+    if (fits || saved.port != std::to_string(port)) continue;
+    restart_unheard(unit, proxy.secrets.empty() ? "without its token" : "with a new token");
   }
   return {};
 }
@@ -180,7 +323,19 @@ struct TaskUnit {
   /// Returns the gossip port of the proxy for which root should make the task's token, or 0.
   [[nodiscard]] std::uint16_t proxy_port() const {
     const bool has_own_token = loaded.is_given("trust.token") || loaded.is_given("trust.token_file");
-    return has_own_token || loaded.config.role == config::Role::kSidecar ? 0 : local_proxy_port(loaded.config);
+    if (has_own_token || loaded.config.role == config::Role::kSidecar) return 0;
+    return joins_opened_proxy() ? config::kGossipPort : local_proxy_port(loaded.config);
+  }
+
+  /// Returns true if the proxy has left loopback, and the task names either its new address or no way to any proxy.
+  [[nodiscard]] bool joins_opened_proxy() const {
+    const Result<HostProxy> proxy = host_proxy_at(config::kGossipPort);
+    if (!loaded.config.gossip.enabled || !proxy.ok() || proxy.value().way.seeds.empty()) return false;
+    const std::optional<Endpoint> address = Endpoint::parse(proxy.value().way.seeds.front());
+    if (!address || address->addr.is_loopback()) return false;
+    const std::vector<config::Seed>& seeds = loaded.config.gossip.join;
+    const auto is_proxy = [&address](const config::Seed& seed) { return same_place(seed.address, *address); };
+    return seeds.empty() ? loaded.config.etcd.endpoints.empty() : std::any_of(seeds.begin(), seeds.end(), is_proxy);
   }
 };
 
@@ -195,9 +350,10 @@ Result<TaskUnit> task_unit_of(const UnitStep& step) {
 
 Result<void> check_token(const TaskUnit& task, const trust::Grant& grant) {
   if (const std::string file = task.definition.file_open_to_others(task.loaded); !file.empty()) {
-    return Error{0, "no token is made from " + file +
-                        ", because a user other than root can change it; let only root write that file and the "
-                        "directories above it, or give the unit a SHOAL_TOKEN from `shoal token`"};
+    const std::string part = reactor::part_open_to_others(file);
+    return Error{0, "no token is made from " + file + ", because a user other than root can change " +
+                        (part == file ? "it" : part) + "; let only root own and write " + part +
+                        ", or give the unit a SHOAL_TOKEN from `shoal token`"};
   }
   if (!grant.encoded.empty()) return {};
   return Error{0,
@@ -211,18 +367,22 @@ Result<void> issue(const UnitStep& step, const TaskUnit& task, const trust::Unit
   const Result<std::string> held = trust::make_token(secret, grants.held, way);
   const Result<std::string> next = trust::make_token(secret, grants.next, way);
   if (!held.ok() || !next.ok()) return held.ok() ? next.error() : held.error();
-  return save_tokens(step.unit, std::to_string(task.proxy_port()), held.value(), next.value());
+  const Result<std::string> blank = trust::make_token("no secret", grants.next, {});
+  if (!blank.ok()) return blank.error();
+  const std::uint16_t port = task.proxy_port();
+  // In the other order, the step of another unit could take the new token for a former one.
+  if (Result<void> saved = save_tokens(step.unit, std::to_string(port), held.value(), next.value()); !saved.ok()) {
+    return saved;
+  }
+  return save_issued(
+      {grants.next.id, port, step.unit, absolute_path_of(task.definition.settings_file()), blank.value()});
 }
 
 trust::Grant empty_grant_of(const std::string& unit) {
   return {.id = trust::token_id_from(reactor::entropy_u64()), .name = trust::token_name_of_unit(unit)};
 }
 
-std::int64_t seconds_of_clock() { return reactor::wall_clock_ms() / 1000; }
-
-}  // namespace
-
-Result<void> before_task_start(const UnitStep& step) {
+Result<void> prepare_task(const UnitStep& step) {
   const Result<TaskUnit> task = task_unit_of(step);
   if (!task.ok()) return task.error();
   if (task.value().definition.lacks_own_user()) {
@@ -247,6 +407,14 @@ Result<void> before_task_start(const UnitStep& step) {
   return issue(step, task.value(), {grant, grant}, proxy.value().secrets.front(), proxy.value().way);
 }
 
+}  // namespace
+
+Result<void> before_task_start(const UnitStep& step) {
+  Result<void> prepared = prepare_task(step);
+  revoke_former_tokens();
+  return prepared;
+}
+
 Result<void> before_task_reload(const UnitStep& step) {
   const SavedUnit saved(step.unit);
   if (!saved.held) return {};
@@ -254,6 +422,7 @@ Result<void> before_task_reload(const UnitStep& step) {
   if (!task.ok()) return task.error();
   // The task refuses a reload with errors, with a token of the user's, or with another proxy.
   if (!task.value().loaded.errors.empty() || std::to_string(task.value().proxy_port()) != saved.port) return {};
+  revoke_former_tokens();
   const Result<HostProxy> proxy = proxy_for_units(task.value().proxy_port());
   if (!proxy.ok()) return proxy.error();
   if (!saved.has_token_of(proxy.value())) return {};
@@ -272,6 +441,10 @@ Result<void> after_task_reload(const UnitStep& step) {
 Result<void> check_task_unit(const UnitStep& step) {
   const Result<TaskUnit> task = task_unit_of(step);
   if (!task.ok()) return task.error();
+  if (const std::string& file = task.value().definition.settings_file();
+      file.starts_with('/') && is_missing(file) && SavedUnit(step.unit).held) {
+    return Error{0, file + " is gone; restore it, or stop and disable the unit"};
+  }
   if (!task.value().loaded.errors.empty() || task.value().proxy_port() == 0) return {};
   const trust::Needs needs = needs_of(task.value().loaded.config.task, {.default_backend = "shoal"});
   return check_token(task.value(), trust::grant_for(empty_grant_of(step.unit), needs, seconds_of_clock()));
@@ -301,20 +474,31 @@ Result<void> before_proxy_start(const UnitStep& step) {
 }
 
 Result<void> after_proxy_start(const UnitStep& step) {
-  const Result<std::uint16_t> port = gossip_port_of(step);
-  if (!port.ok()) return port.error();
-  const Result<HostProxy> proxy = host_proxy_at(port.value());
+  revoke_former_tokens(kControlSocketWait);
+  const Result<config::Config> settings = settings_of(step);
+  if (!settings.ok()) return settings.error();
+  const std::uint16_t port = gossip_port_of(settings.value());
+  const Result<HostProxy> proxy = host_proxy_at(port);
   if (!proxy.ok()) return proxy.error();
   // The proxy has saved its secret. If the user ever deletes that, the next one has to be new.
   if (!proxy.value().secrets.empty()) reactor::remove_file(first_secret_path());
-  return restart_unfitting_tasks(port.value(), proxy.value());
+  return restart_unfitting_tasks(port, proxy.value());
+}
+
+Result<void> before_proxy_reload(const UnitStep& /*step*/) {
+  revoke_former_tokens();
+  return {};
 }
 
 Result<void> after_sidecar_start(const UnitStep& step) {
-  const Result<std::uint16_t> port = gossip_port_of(step);
-  if (!port.ok()) return port.error();
-  if (Result<void> saved = save_for_root(record_path_of(port.value()), ""); !saved.ok()) return saved;
-  return restart_unfitting_tasks(port.value(), {});
+  const Result<config::Config> settings = settings_of(step);
+  if (!settings.ok()) return settings.error();
+  const std::uint16_t port = gossip_port_of(settings.value());
+  if (Result<void> saved = save_for_root(record_path_of(port), ""); !saved.ok()) return saved;
+  if (Result<void> restarted = restart_unfitting_tasks(port, {}); !restarted.ok()) return restarted;
+  if (!settings.value().trust.is_enforced()) return save_for_root(kTrustingSidecarFile, "");
+  reactor::remove_file(kTrustingSidecarFile);
+  return {};
 }
 
 }  // namespace shoal::app

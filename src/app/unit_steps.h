@@ -4,9 +4,11 @@
 //   port-7946      the record of the proxy with this gossip port (app/common/host_proxy.h)
 //   first-secret   a link whose text is the secret of a proxy that has yet to run
 //   UNIT.env       the unit's EnvironmentFile, with a task's tokens or the proxy's default
+//   token-ID       whose token this is; the file stays, so that a proxy that has lost a revocation gets it again
 //
 // A token follows from files that only root can change. The steps never ask a running shoal, because a worker could
-// answer in its place.
+// answer in its place. They only tell the proxy to revoke each token that is no longer the current one of a unit with a
+// settings file, and repeat that at each start and reload until the proxy's file of tokens shows it.
 #pragma once
 
 #include <string>
@@ -35,6 +37,8 @@ struct UnitStep {
 [[nodiscard]] Result<void> before_proxy_start(const UnitStep& step);
 /// Restarts the tasks that have started with another idea of the proxy, and that it therefore cannot serve.
 [[nodiscard]] Result<void> after_proxy_start(const UnitStep& step);
+/// Revokes the former tokens.
+[[nodiscard]] Result<void> before_proxy_reload(const UnitStep& step);
 /// Records that the gossip port belongs to a sidecar, for which root makes no tokens, and restarts tasks likewise.
 [[nodiscard]] Result<void> after_sidecar_start(const UnitStep& step);
 

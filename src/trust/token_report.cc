@@ -7,6 +7,7 @@
 
 #include "base/safe_text.h"
 #include "base/utc.h"
+#include "trust/unit_grants.h"
 #include "wire/messages.h"
 
 namespace shoal::trust {
@@ -65,6 +66,15 @@ std::vector<admin::TokenRow> TokenReport::rows() const {
 
 admin::TokenList TokenReport::list() const {
   admin::TokenList out{rows(), guard_.options().reports_only};
+  // Root revokes the token of each unit that is gone, and those would fill the list.
+  std::set<std::string> spent;
+  for (const auto& [id, entry] : ledger_.entries()) {
+    if (entry.revoked_seconds != 0 && is_of_unit(entry.grant)) spent.insert(id_text(id));
+  }
+  for (const auto& [id, peer] : guard_.roster().peers()) {
+    if (peer.is_alive()) spent.erase(id_text(peer.identity.grant.id));
+  }
+  std::erase_if(out.tokens, [&spent](const admin::TokenRow& token) { return spent.contains(token.id); });
   std::stable_sort(out.tokens.begin(), out.tokens.end(),
                    [](const admin::TokenRow& a, const admin::TokenRow& b) { return a.issued_ms < b.issued_ms; });
   for (const Refusal& refusal : guard_.refusals()) {

@@ -23,7 +23,7 @@ inline constexpr std::array kSteps = {
     Step{"before-task", before_task_start},     Step{"before-reload", before_task_reload},
     Step{"after-reload", after_task_reload},    Step{"check-task", check_task_unit},
     Step{"before-proxy", before_proxy_start},   Step{"after-proxy", after_proxy_start},
-    Step{"after-sidecar", after_sidecar_start},
+    Step{"after-sidecar", after_sidecar_start}, Step{"reload-proxy", before_proxy_reload},
 };
 
 struct Options {

@@ -36,12 +36,10 @@ HostProxy parse_record(std::string_view text) {
     if (name == "label") out.way.label = value;
     if (name == "profile") out.way.profile = value;
     if (name == "backend") out.default_backend = value;
+    if (name == "ledger") out.ledger_file = value;
+    if (name == "control") out.control_socket = value;
   }
   return out;
-}
-
-bool is_packaged_proxy_running() {
-  return !reactor::link_target("/run/systemd/units/invocation:shoal-proxy.service").empty();
 }
 
 /// Returns true if root has stopped the packaged proxy, and runs another on its port. Only root can create this socket.
@@ -71,13 +69,18 @@ std::string record_text(const HostProxy& proxy) {
   for (const std::string& secret : proxy.secrets) out += record_line("secret", secret);
   for (const std::string& seed : proxy.way.seeds) out += record_line("seed", seed);
   return out + record_line("key", proxy.way.gossip_key) + record_line("label", proxy.way.label) +
-         record_line("profile", proxy.way.profile) + record_line("backend", proxy.default_backend);
+         record_line("profile", proxy.way.profile) + record_line("backend", proxy.default_backend) +
+         record_line("ledger", proxy.ledger_file) + record_line("control", proxy.control_socket);
 }
 
 Result<HostProxy> host_proxy_at(std::uint16_t gossip_port) {
   const Result<std::string> text = reactor::read_file(record_path_of(gossip_port), kRecordBytesMax);
   if (!text.ok()) return text.error();
   return has_root_taken_over(gossip_port) ? HostProxy{} : parse_record(text.value());
+}
+
+bool is_packaged_proxy_running() {
+  return !reactor::link_target("/run/systemd/units/invocation:shoal-proxy.service").empty();
 }
 
 bool is_packaged_proxy_in_use() {

@@ -1,5 +1,6 @@
-// A HostProxy is root's record of a packaged proxy that requires tokens, and that only this machine can join. With it,
-// root makes tokens for the machine's tasks whether or not the proxy is running. app/unit_steps writes the record.
+// A HostProxy is root's record of a packaged proxy that requires tokens, and that only this machine can join, or could
+// join when its units got their first tokens. With it, root makes tokens for the machine's tasks whether or not the
+// proxy is running. app/unit_steps writes the record.
 #pragma once
 
 #include <cstdint>
@@ -26,11 +27,15 @@ inline constexpr std::string_view kProtectionOff = "off";
 inline constexpr std::string_view kProtectionPostponed = "postponed";
 /// An upgrade from 1.0.0 creates this file, because the tasks that are running then have no tokens.
 inline constexpr const char* kPostponementFile = "/run/shoal-tokens-postponed";
+/// This file exists if the packaged sidecar has last started without requiring tokens.
+inline constexpr const char* kTrustingSidecarFile = "/var/lib/shoal-units/sidecar-without-tokens";
 
 struct HostProxy {
   trust::RootSecrets secrets;  // This is empty if the machine's tasks get no tokens for the port.
   trust::Way way;
   std::string default_backend;
+  std::string ledger_file;
+  std::string control_socket;
 };
 
 /// Returns the path of the EnvironmentFile that root's steps write for a unit, whose name ends in ".service".
@@ -40,6 +45,7 @@ struct HostProxy {
 /// Returns the proxy to which this gossip port belongs. It fails with ENOENT if no packaged unit has had the port.
 [[nodiscard]] Result<HostProxy> host_proxy_at(std::uint16_t gossip_port);
 
+[[nodiscard]] bool is_packaged_proxy_running();
 /// Returns true if shoal-proxy.service is running or enabled. Otherwise root's shell is likely to have its own proxy.
 [[nodiscard]] bool is_packaged_proxy_in_use();
 

@@ -89,6 +89,16 @@ Result<std::string> own_text(const std::string& path, std::size_t size_max_bytes
   return std::string(text.value());
 }
 
+/// A unit may still name its proxy on loopback, although that has moved to the address in the unit's token.
+void follow_moved_proxy(config::Config& config) {
+  const Result<trust::Token> token = trust::parse_token(config.trust.token);
+  if (!token.ok() || token.value().way.seeds.empty() || local_proxy_port(config) == 0) return;
+  const std::string& seed = token.value().way.seeds.front();
+  const std::optional<Endpoint> proxy = Endpoint::parse(seed);
+  if (!proxy || proxy->addr.is_loopback()) return;
+  config.gossip.join = {{config::Seed::Kind::kAddress, *proxy, {}, proxy->port, seed}};
+}
+
 void add_warning(Loaded& loaded, const config::Problem& warning) {
   loaded.warnings.push_back(warning);
   loaded.config.warnings.push_back(warning.text);
@@ -285,6 +295,7 @@ void TrustSettings::complete(Loaded& loaded) const {
   config.trust.secrets = secrets_;
   config.trust.remembered_proxies = remembered_proxies_;
   if (!loaded.errors.empty()) return;
+  if (source_ && source_->origin.name == kHeldTokenVariable && !config.node.local) follow_moved_proxy(config);
   const std::optional<trust::Grant> grant = own_grant(config.trust);
   if ((grant || config.trust.is_on()) && config.node.name.size() > trust::kNodeNameSizeMax) {
     loaded.refuse("node.name", "is too long for a cluster with tokens; use at most 100 bytes");

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "app/common/host_proxy.h"
+#include "base/words.h"
 #include "config/environment_file.h"
 #include "config/limits.h"
 #include "doctor/shared_secrets.h"
@@ -16,6 +17,39 @@
 #include "reactor/process/subprocess.h"
 
 namespace shoal::app {
+namespace {
+
+admin::Finding no_tokens_finding(const std::string& unit) {
+  return {unit, "it requires no tokens", "any task can take another's routes, or stop its tasks",
+          "if the services do not trust each other, see docs/security.md", admin::kInfo};
+}
+
+config::EnvironmentFile variables_in_file(const std::string& path) {
+  const Result<std::string> bytes = reactor::read_file(path, config::kFileBytesMax);
+  return config::parse_environment_file(bytes.ok() ? bytes.value() : "");
+}
+
+/// Reports a task that has a token from root, but would get none at its next start.
+void check_next_start(const std::string& unit, const std::string& name, std::vector<admin::Finding>& out) {
+  if (!variables_in_file(variables_path_of(unit + ".service")).variables.contains(kHeldTokenVariable)) return;
+  auto variables = variables_in_file("/etc/shoal/" + name + ".env").variables;
+  variables.merge(variables_in_file("/etc/shoal/shoal.env").variables);
+  reactor::SpawnOptions command;
+  command.argv = {"/proc/self/exe", "__unit", "check-task", unit + ".service"};
+  for (const auto& [key, variable] : variables) {
+    if (key.starts_with("SHOAL_")) command.env.push_back(key + "=" + variable.value);
+  }
+  command.without_stdin = true;
+  const reactor::ProcessResult result = reactor::run_to_end(std::move(command), 5s);
+  // The step prints "shoal: FAULT; FIX".
+  std::string_view rest = result.output;
+  if (result.succeeded() || result.timed_out || take_word(rest) != "shoal:") return;
+  const std::string fault(trimmed(take_until(rest, ';')));
+  out.push_back({unit, "the unit would not start again: " + fault, "its next restart or boot takes the service down",
+                 std::string(trimmed(take_until(rest, '\n'))), admin::kWarning});
+}
+
+}  // namespace
 
 UnitSurvey::UnitSurvey() {
   // The first directory exists if systemd has booted this host, and every shipped unit needs a file in the second.
@@ -40,6 +74,10 @@ UnitSurvey::UnitSurvey() {
     // The files of shoal-task@web and shoal-proxy are web.env and proxy.env.
     const std::size_t at = unit.name.find('@');
     check_variables(unit.name.substr((at != std::string::npos ? at : unit.name.find('-')) + 1));
+    if (at != std::string::npos) check_next_start(unit.name, unit.name.substr(at + 1), findings_);
+    if (unit.name == "shoal-sidecar" && unit.main_pid > 0 && reactor::owner_of(kTrustingSidecarFile)) {
+      findings_.push_back(no_tokens_finding(unit.name));
+    }
   }
 }
 
@@ -51,9 +89,7 @@ void UnitSurvey::check_protection() {
   auto variables = config::parse_environment_file(bytes.ok() ? bytes.value() : "").variables;
   const std::string& protection = variables[kProtectionVariable].value;
   if (protection == kProtectionOn) return;
-  admin::Finding& finding = findings_.emplace_back(
-      admin::Finding{"shoal-proxy", "it requires no tokens", "any task can take another's routes, or stop its tasks",
-                     "if the services do not trust each other, see docs/security.md", admin::kInfo});
+  admin::Finding& finding = findings_.emplace_back(no_tokens_finding("shoal-proxy"));
   if (protection == kProtectionOff) return;
   finding.severity = admin::kWarning;
   if (protection == kProtectionPostponed) {

@@ -56,28 +56,29 @@ std::optional<struct stat> status_of(const std::string& path) {
   });
 }
 
-bool is_way_of_root(const std::string& path, int& links_left) {
+std::string open_part_of(const std::string& path, int& links_left) {
   for (std::size_t end = 0; end != std::string::npos;) {
     end = path.find('/', end + 1);
-    const std::string part = path.substr(0, end);
+    std::string part = path.substr(0, end);
     if (const std::string target = link_target(part); !target.empty()) {
       const std::string base = target.starts_with('/') ? "" : part.substr(0, part.rfind('/') + 1);
-      if (--links_left < 0 || !is_way_of_root(base + target, links_left)) return false;
+      if (--links_left < 0) return part;
+      if (std::string open = open_part_of(base + target, links_left); !open.empty()) return open;
     }
     const std::optional<struct stat> info = status_of(part);
-    if (!info) return true;
+    if (!info) return {};
     // If the file has an access control list, the group's bits show what the users in that list may do at most.
     const bool is_group_root = info->st_gid == 0 && ::getxattr(part.c_str(), "system.posix_acl_access", nullptr, 0) < 0;
-    if (info->st_uid != 0 || (info->st_mode & (is_group_root ? S_IWOTH : S_IWOTH | S_IWGRP)) != 0) return false;
+    if (info->st_uid != 0 || (info->st_mode & (is_group_root ? S_IWOTH : S_IWOTH | S_IWGRP)) != 0) return part;
   }
-  return true;
+  return {};
 }
 
 }  // namespace
 
-bool can_only_root_change(const std::string& path) {
+std::string part_open_to_others(const std::string& path) {
   int links_left = 40;  // Linux follows no more than these.
-  return is_way_of_root(path.starts_with('/') ? path : real_path(".") + "/" + path, links_left);
+  return open_part_of(path.starts_with('/') ? path : real_path(".") + "/" + path, links_left);
 }
 
 Result<std::vector<std::string>> regular_files_in(const std::string& directory, std::size_t entries_max) {

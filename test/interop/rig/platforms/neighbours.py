@@ -7,7 +7,7 @@ import re
 
 from rig import check, wait_until
 from rig.platforms.bystander import main_pid
-from rig.platforms.guides import as_worker, saved_token
+from rig.platforms.guides import as_worker, connect, saved_token
 
 # The worker answers with its argument, and does not start if that is "broken".
 WORKER = """#!/usr/bin/perl
@@ -22,7 +22,6 @@ while (1) {
 }
 """
 HEADER_VALUE = "a-secret-of-the-shop"
-SHOPS_OPTIONS = f'task.route_option = ["request_header=X-Key: {HEADER_VALUE}"]'
 
 
 def describe(machine, name, routes, word=None, lines=""):
@@ -68,6 +67,7 @@ def check_shut_out(machine, name, host, variables=""):
         said = as_worker(machine, name, f"{variables} shoal routes -o json {way}")
         check(HEADER_VALUE not in said, f"the worker of {name} can read a request_header with {way!r}")
     found = as_worker(machine, name, "cat /proc/[0-9]*/environ /var/lib/shoal-units/* /var/lib/shoal/proxy/trust/*")
+    check(HEADER_VALUE not in found + as_worker(machine, name, "cat /etc/shoal/*"), f"{name} can read the header")
     check("shoal1_" not in found and "SHOAL_UNIT" not in found, f"the worker of {name} can read a token")
 
 
@@ -75,7 +75,8 @@ def start_before_the_proxy(machine):
     machine.run("systemctl disable --now haproxy && { test -e /usr/bin/shoal || dpkg -i ~root/shoal_*.deb; }")
     machine.run("echo SHOAL_LOCAL=true >>/etc/shoal/shoal.env")
     machine.write("/usr/local/bin/worker", WORKER, "755")
-    describe(machine, "shop", ["shop.test"], lines=SHOPS_OPTIONS)
+    describe(machine, "shop", ["shop.test"])
+    machine.write("/etc/shoal/shop.env", f'SHOAL_ROUTE_OPTION="request_header=X-Key: {HEADER_VALUE}"\n', "600")
     describe(machine, "blog", ["blog.test"])
     machine.run("systemctl enable --now shoal-task@shop shoal-task@blog")
     tasks = main_pid(machine, "'shoal-task@*'")
@@ -86,6 +87,7 @@ def start_before_the_proxy(machine):
 
 
 def keep_apart(machine):
+    check(HEADER_VALUE in machine.says("shoal routes -o json"), "the header of shop.env is not in force")
     check_shut_out(machine, "blog", "shop.test")
     check_shut_out(machine, "blog", "shop.test", f"SHOAL_TOKEN={saved_token(machine, 'blog')}")
     wait_for(machine, "shop.test/admin/login", "shop")
@@ -137,6 +139,59 @@ ExecStart=/usr/bin/shoal task -c /etc/shoal/%i.toml --route-option "response_hea
     machine.run(f"rm {override} && systemctl daemon-reload && systemctl restart shoal-task@blog")
 
 
+def warn_of_a_failing_start(machine):
+    machine.run("chgrp nogroup /etc/shoal && chmod g+w /etc/shoal")
+    said, cause = machine.run("shoal doctor", fails=True).stdout, "a user other than root can change /etc/shoal"
+    check(re.search(rf"would not start again: .*/shop.toml, because {cause}(?!/)", " ".join(said.split())), said)
+    machine.run("systemctl reload shoal-task@shop", fails=True)
+    wait_until(lambda: f"{cause};" in machine.says("journalctl -u shoal-task@shop"), 10, "the journal to say why")
+    machine.run("chgrp root /etc/shoal && chmod g-w /etc/shoal && systemctl reload shoal-task@shop")
+    check("would not start" not in machine.run("shoal doctor", fails=None).stdout, "the warning has stayed")
+
+
+def check_refused(machine, token):
+    answers, log = claim(machine, "shop", "wiki.test", f"SHOAL_TOKEN={token}")
+    check("intruder" not in answers and "is revoked" in log, f"a former token still works: {answers} {log}")
+
+
+def retire_tokens(machine):
+    """Renames a service back and forth, and takes its settings and its token away."""
+    def names():
+        return sorted(token["name"] for token in json.loads(machine.says("shoal token list -o json"))["tokens"])
+
+    before = names()
+    describe(machine, "wiki", ["wiki.test"])
+    machine.run("systemctl start shoal-task@wiki")
+    first = saved_token(machine, "wiki")
+    machine.run("systemctl stop shoal-task@wiki && systemctl reload shoal-proxy && systemctl start shoal-task@wiki")
+    check(saved_token(machine, "wiki") == first, "a stopped unit has lost its token")
+    wait_for(machine, "wiki.test", "wiki")
+    machine.run("systemctl stop shoal-task@wiki && mv /etc/shoal/wiki.toml /etc/shoal/pages.toml")
+    machine.run("systemctl start shoal-task@pages")
+    wait_for(machine, "wiki.test", "wiki")
+    check_refused(machine, first)
+
+    second = saved_token(machine, "pages")
+    machine.run("systemctl stop shoal-task@pages && systemctl stop shoal-proxy")
+    machine.run("mv /etc/shoal/pages.toml /etc/shoal/wiki.toml && systemctl start shoal-task@wiki")
+    machine.run("systemctl start shoal-proxy")
+    wait_for(machine, "wiki.test", "wiki")
+    check_refused(machine, second)
+
+    third = saved_token(machine, "wiki")
+    machine.run("rm /var/lib/shoal-units/shoal-task@wiki.service.env && systemctl restart shoal-task@wiki")
+    check_refused(machine, third)
+
+    machine.run("mv /etc/shoal/wiki.toml /root && systemctl reload shoal-proxy")
+    wait_until(lambda: not answer_at(machine, "wiki.test"), 30, "the unit without settings to lose its route")
+    machine.run("mv /root/wiki.toml /etc/shoal")
+    wait_for(machine, "wiki.test", "wiki")
+    machine.run("systemctl stop shoal-task@wiki && rm /etc/shoal/wiki.toml && systemctl reload shoal-task@shop")
+    wait_until(lambda: names() == before, 60, "the former tokens to leave the list")
+    told = re.findall(r"the former token (\w+) .* is revoked", machine.says("journalctl -u 'shoal*'"))
+    check(len(told) == len(set(told)), f"a token was revoked again: {told}")
+
+
 def work_as_root(machine):
     for version in ("v1", "v2"):
         machine.run(f"shoal deploy root.test version={version} -- shoal task --local --route root.test "
@@ -184,17 +239,67 @@ def replace_tokens(machine):
     wait_until(lambda: tokens_of(machine)["own"]["tasks"] == 1, 30, "the user's token to be in use")
 
 
+def restart_with_shop(machine, command):
+    """Runs a command after which the proxy cannot hear the shop's task, and checks how that task is restarted."""
+    task = main_pid(machine, "shoal-task@shop")
+    machine.run(command)
+    wait_until(lambda: main_pid(machine, "shoal-task@shop") not in (task, "0"), 60, "the task's restart")
+    log = machine.says(f"journalctl -o cat _PID={task}")
+    stop = re.search(r'"worker told to stop".*"elapsed_ms":(\d+)', log[log.rfind("stop requested"):])
+    # A drain that is waited out takes 20 s.
+    check(stop and int(stop[1]) < 10_000, f"the task has waited for a proxy that cannot hear it: {log}")
+
+
+def open_the_proxy(machine):
+    """Opens the proxy to other machines as docs/several-machines.md says, then on all addresses, and closes it."""
+    connect([machine])
+    ids = {name: token["id"] for name, token in tokens_of(machine).items()}
+    describe(machine, "wiki", ["wiki.test"], lines='gossip.join = ["localhost"]')
+    machine.run("systemctl start shoal-task@wiki && cp /etc/shoal/proxy.toml /root")
+    machine.run("sed -i /^SHOAL_LOCAL/d /etc/shoal/shoal.env")
+
+    def check_served(address):
+        for name in ("shop", "blog", "wiki"):
+            wait_for(machine, f"{name}.test", name)
+        wait_until(lambda: len(re.findall(rf"{address}:\d+ +alive", machine.says("shoal members"))) >= 4, 60, address)
+        check(ids.items() <= {name: token["id"] for name, token in tokens_of(machine).items()}.items(), "new tokens")
+
+    for bind, restart in (("10.0.0.10:7946", restart_with_shop), ("0.0.0.0:7946", type(machine).run)):
+        machine.write("/etc/shoal/proxy.toml", f'role = "proxy"\ngossip.bind = "{bind}"\ntrust.require_token = true\n')
+        restart(machine, "systemctl restart shoal-proxy")
+        check_served("10.0.0.10")
+    describe(machine, "wiki", ["wiki.test"], "moved", 'gossip.join = ["10.0.0.10"]')
+    machine.run("systemctl restart shoal-task@wiki && systemctl reload shoal-task@shop")
+    wait_for(machine, "wiki.test", "moved")
+    describe(machine, "wiki", ["wiki.test"])
+    machine.run("cp /root/proxy.toml /etc/shoal && echo SHOAL_LOCAL=true >>/etc/shoal/shoal.env")
+    restart_with_shop(machine, "systemctl restart shoal-proxy")
+    check_served("127.0.0.1")
+    machine.run("systemctl stop shoal-task@wiki && rm /etc/shoal/wiki.toml && systemctl reload shoal-proxy")
+
+
+def leave_a_cluster_alone(machine):
+    """Starts a proxy that is open from the start, beside a unit to which its owner has given no token."""
+    machine.run("systemctl stop shoal-task@shop shell && rm -r /var/lib/shoal-units /var/lib/private/shoal/proxy")
+    machine.write("/etc/shoal/proxy.toml", 'role = "proxy"\ngossip.bind = "0.0.0.0"\ntrust.require_token = true\n')
+    machine.run("systemctl start shoal-proxy && systemctl start shoal-task@shop")
+    check(not saved_token(machine, "shop"), "a unit has got a token for a cluster that its owner has set up")
+
+
 def follow_the_owner(machine):
-    """Turns the tokens off and on again, and then lets the sidecar take the proxy's place."""
+    """Turns the tokens off and on, loses and restores trust.dir, and lets the sidecar take the proxy's place."""
     machine.run("rm /etc/shoal/blog.env && systemctl restart shoal-task@blog")
     for variables in ("SHOAL_TRUST_REQUIRE_TOKEN=false", ""):
         machine.write("/etc/shoal/proxy.env", f"{variables}\n", "600")
-        task = main_pid(machine, "shoal-task@shop")
-        machine.run("systemctl restart shoal-proxy")
-        wait_until(lambda task=task: main_pid(machine, "shoal-task@shop") not in (task, "0"), 60, "the task's restart")
+        restart_with_shop(machine, "systemctl restart shoal-proxy")
         wait_for(machine, "shop.test", "shop")
         check(("requires no tokens" in machine.run("shoal doctor", fails=None).stdout) == bool(variables), variables)
-    machine.run("systemctl disable --now shoal-proxy && systemctl start shoal-sidecar")
+    trust = "/var/lib/shoal/proxy/trust"
+    for change in (f"mv {trust} /root/trust", f"rm -r {trust} && mv /root/trust {trust}"):
+        restart_with_shop(machine, f"systemctl stop shoal-proxy && {change} && systemctl start shoal-proxy")
+        wait_for(machine, "shop.test", "shop")
+    restart_with_shop(machine, "systemctl disable --now shoal-proxy && systemctl start shoal-sidecar")
+    check("requires no tokens" in machine.run("shoal doctor", fails=None).stdout, "the sidecar gets no note")
     wait_until(lambda: machine.says("shoal members --control-socket @shoal/sidecar-7946").count("alive") >= 3, 90,
                "the tasks to join the sidecar")
 
@@ -227,6 +332,12 @@ def check_neighbours(boot, start_load):
         yield "changes a running task's token with its routes, also after failed reloads, and refuses the former token"
         refuse_what_a_worker_controls(machine)
         yield "makes a token from a unit's flags and variables, but from no file that its worker can change"
+        warn_of_a_failing_start(machine)
+        yield "tells through doctor which directory would keep a unit from starting"
+        retire_tokens(machine)
+        yield "revokes the token of a unit that is renamed or removed, and starts one that comes back"
+        open_the_proxy(machine)
+        yield "keeps the units' tokens when the proxy is opened to other machines, and closed again"
         work_as_root(machine)
         yield "lets root deploy tasks from a shell, and steer with --join"
         restart_while_the_proxy_is_down(machine)
@@ -234,7 +345,9 @@ def check_neighbours(boot, start_load):
         replace_tokens(machine)
         yield "keeps a revoked unit out, and prefers the user's token"
         follow_the_owner(machine)
-        yield "restarts the tasks if the owner turns tokens off or on, or changes to the sidecar"
+        yield "restarts the tasks at once if the owner turns tokens off or on, or changes to the sidecar"
     with boot("defaults") as machine:
         use_defaults(machine)
-    yield "uses tokens without SHOAL_LOCAL too, and leaves a proxy from a shell as it is"
+        yield "uses tokens without SHOAL_LOCAL too, and leaves a proxy from a shell as it is"
+        leave_a_cluster_alone(machine)
+    yield "makes no tokens for a proxy that was open from the start"
