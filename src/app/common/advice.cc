@@ -31,6 +31,7 @@ void adapt(admin::Finding& finding) {
   if (!finding.quotes_lines) finding.seen = adapted(finding.seen);
   finding.matters = adapted(finding.matters);
   adapt_fix(finding.fix);
+  if (finding.absence) adapt_fix(finding.absence->fix_if_running);
 }
 
 void adapt(admin::Status& status) {

@@ -96,6 +96,6 @@ def test_chaos_with_etcd_breaks_no_promise(scene):
 
 @test(seconds=40 + TO_SETTLE, home="extra")
 def test_chaos_finds_sidecars_that_eject_no_failing_task(scene):
-    _, ledger = run_chaos(scene, SHOAL, {}, [(1, (Faults.answer_500,))])
+    _, ledger = run_chaos(scene, SHOAL, {"haproxy": {"eject": False}}, [(1, (Faults.answer_500,))])
     found = Verdict(ledger).breaches
     check(NOT_EJECTED in found, f"only found: {list(found)}")

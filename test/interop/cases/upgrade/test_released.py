@@ -27,6 +27,8 @@ def default_today(key, released_default):
 
 def differences(then, now):
     """Describes each entry of `then` that is missing or different in `now`. Extra entries in `now` are allowed."""
+    # A written haproxy.cfg has today's default of haproxy.server_options.
+    then = {name.replace("pool-purge-delay 5s", "pool-purge-delay 100ms"): value for name, value in then.items()}
     return [f"{name}: {value!r}, now {now.get(name, 'missing')!r}" for name, value in then.items()
             if now.get(name) != value]
 
