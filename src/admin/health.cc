@@ -85,7 +85,7 @@ Health TaskHealth::health(const TaskFacts& facts) const {
   if (facts.stopping && latched_) return green("stopping");
   // Also before it has ever been in rotation: a platform must not end a task for this.
   if (facts.by_hand) return green("the worker is ready, and an operator has taken the task out of rotation");
-  if (facts.fails_untried || facts.is_refused) return red_by_sidecars(facts);
+  if (facts.fails_untried || (facts.is_refused && min_proxies_ > 0)) return red_by_sidecars(facts);
   if (!latched_) return missing(facts, min_proxies_);
   if (facts.registered == Registered::kNo) return green("the worker is ready, but " + missing(facts, 0).reason);
   if (facts.registered == Registered::kYes) return green("the worker is ready, and registered in etcd");
