@@ -5,7 +5,6 @@
 #include <charconv>
 #include <map>
 #include <optional>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -26,6 +25,7 @@
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/root_only.h"
+#include "reactor/loop.h"
 #include "reactor/net/tcp_table.h"
 #include "reactor/process/subprocess.h"
 #include "reactor/system.h"
@@ -172,7 +172,10 @@ reactor::ProcessResult run_revoke(const HostProxy& proxy, const Issued& token, D
     command.without_stdin = true;
     reactor::ProcessResult result = reactor::run_to_end(std::move(command), kRevokeCommandWait);
     if (result.status != kExitUnavailable || waited >= patience) return result;
-    std::this_thread::sleep_for(kRevokeRetryAfter);
+    reactor::Loop loop;
+    reactor::Timer timer(loop, [&loop] { loop.stop(); });
+    timer.at(loop.now() + kRevokeRetryAfter);
+    loop.run();
   }
 }
 

@@ -182,9 +182,9 @@ def retire_tokens(machine):
     machine.run("rm /var/lib/shoal-units/shoal-task@wiki.service.env && systemctl restart shoal-task@wiki")
     check_refused(machine, third)
 
-    machine.run("mv /etc/shoal/wiki.toml /root && systemctl reload shoal-proxy")
+    machine.run("mv /etc/shoal/wiki.toml /var/backups && systemctl reload shoal-proxy")
     wait_until(lambda: not answer_at(machine, "wiki.test"), 30, "the unit without settings to lose its route")
-    machine.run("mv /root/wiki.toml /etc/shoal")
+    machine.run("mv /var/backups/wiki.toml /etc/shoal")
     wait_for(machine, "wiki.test", "wiki")
     machine.run("systemctl stop shoal-task@wiki && rm /etc/shoal/wiki.toml && systemctl reload shoal-task@shop")
     wait_until(lambda: names() == before, 60, "the former tokens to leave the list")
@@ -255,7 +255,7 @@ def open_the_proxy(machine):
     connect([machine])
     ids = {name: token["id"] for name, token in tokens_of(machine).items()}
     describe(machine, "wiki", ["wiki.test"], lines='gossip.join = ["localhost"]')
-    machine.run("systemctl start shoal-task@wiki && cp /etc/shoal/proxy.toml /root")
+    machine.run("systemctl start shoal-task@wiki && cp /etc/shoal/proxy.toml /var/backups")
     machine.run("sed -i /^SHOAL_LOCAL/d /etc/shoal/shoal.env")
 
     def check_served(address):
@@ -272,7 +272,7 @@ def open_the_proxy(machine):
     machine.run("systemctl restart shoal-task@wiki && systemctl reload shoal-task@shop")
     wait_for(machine, "wiki.test", "moved")
     describe(machine, "wiki", ["wiki.test"])
-    machine.run("cp /root/proxy.toml /etc/shoal && echo SHOAL_LOCAL=true >>/etc/shoal/shoal.env")
+    machine.run("cp /var/backups/proxy.toml /etc/shoal && echo SHOAL_LOCAL=true >>/etc/shoal/shoal.env")
     restart_with_shop(machine, "systemctl restart shoal-proxy")
     check_served("127.0.0.1")
     machine.run("systemctl stop shoal-task@wiki && rm /etc/shoal/wiki.toml && systemctl reload shoal-proxy")
@@ -295,7 +295,7 @@ def follow_the_owner(machine):
         wait_for(machine, "shop.test", "shop")
         check(("requires no tokens" in machine.run("shoal doctor", fails=None).stdout) == bool(variables), variables)
     trust = "/var/lib/shoal/proxy/trust"
-    for change in (f"mv {trust} /root/trust", f"rm -r {trust} && mv /root/trust {trust}"):
+    for change in (f"mv {trust} /var/backups/trust", f"rm -r {trust} && mv /var/backups/trust {trust}"):
         restart_with_shop(machine, f"systemctl stop shoal-proxy && {change} && systemctl start shoal-proxy")
         wait_for(machine, "shop.test", "shop")
     restart_with_shop(machine, "systemctl disable --now shoal-proxy && systemctl start shoal-sidecar")
