@@ -189,7 +189,7 @@ void revoke_at(const HostProxy& proxy, const std::vector<Issued>& tokens, Durati
     if (ledger.is_revoked(token.id)) continue;
     const std::string what = "the former token " + trust::id_text(token.id) + " of " + token.unit;
     const reactor::ProcessResult result = run_revoke(proxy, token, patience);
-    // The next step goes on with the others, so that a proxy that hangs delays this one only once.
+    // Leave the remaining tokens to the next start or reload, so that a proxy that hangs causes only one timeout.
     if (!result.succeeded()) return print_problem("warning: ", what + " may still work: " + result.output);
     print_problem("", what + " is revoked");
   }
@@ -218,7 +218,7 @@ void revoke_former_tokens(Duration patience = {}) {
 
 bool is_postponed() { return reactor::owner_of(kPostponementFile).has_value(); }
 
-/// Loads the settings of a proxy as its unit's process would with this protection.
+/// Loads a proxy's settings as its unit would if SHOAL_UNIT_PROTECTION had the value `protection`.
 config::Loaded load_with_protection(config::Sources sources, std::string_view protection) {
   std::vector<std::string> variables(sources.environment.begin(), sources.environment.end());
   std::erase_if(variables, [](const std::string& one) { return variable_name(one) == kProtectionVariable; });
@@ -423,7 +423,8 @@ Result<void> before_task_reload(const UnitStep& step) {
   if (!saved.held) return {};
   const Result<TaskUnit> task = task_unit_of(step);
   if (!task.ok()) return task.error();
-  // The task refuses a reload with errors, with a token of the user's, or with another proxy.
+  // No token is needed if the new settings have errors, bring a token of their own or name another proxy, because the
+  // task refuses such a reload.
   if (!task.value().loaded.errors.empty() || std::to_string(task.value().proxy_port()) != saved.port) return {};
   revoke_former_tokens();
   const Result<HostProxy> proxy = proxy_for_units(task.value().proxy_port());
@@ -432,7 +433,7 @@ Result<void> before_task_reload(const UnitStep& step) {
   const trust::UnitGrants grants =
       trust::grants_for_reload({saved.held->credential.grant, saved.next->credential.grant},
                                needs_of(task.value().loaded.config.task, proxy.value()), seconds_of_clock());
-  // The way stays, because the task has taken settings from it that need a restart.
+  // The new token keeps the seeds and the gossip key of the old one, because a task can change them only by a restart.
   return issue(step, task.value(), grants, proxy.value().secrets.front(), saved.held->way);
 }
 

@@ -42,7 +42,8 @@ HostProxy parse_record(std::string_view text) {
   return out;
 }
 
-/// Returns true if root has stopped the packaged proxy, and runs another on its port. Only root can create this socket.
+/// Returns true if root has stopped the packaged proxy, and runs another proxy on its gossip port. A control socket
+/// in /run/shoal proves that, because only root can create one there.
 bool has_root_taken_over(std::uint16_t gossip_port) {
   return reactor::owner_of("/run/shoal/sidecar-" + std::to_string(gossip_port) + ".sock") == uid_t{0} &&
          !is_packaged_proxy_running();

@@ -9,7 +9,7 @@
 namespace shoal::app {
 namespace {
 
-// A look visits every task, so the pause between two looks grows with their number.
+// Each evaluation of the gate visits every task, so the pause between two evaluations grows with the number of tasks.
 constexpr Duration kGateLookPause = 10ms;
 constexpr std::uint32_t kGateTasksPerPause = 100;
 // The other sidecars are asked only about tasks that have had this long to announce themselves and enter rotation. With
@@ -45,7 +45,8 @@ std::string_view StartGateDriver::unheard_source() const {
   return "etcd has not been read since the sidecar started";
 }
 
-/// A deployment of the proxies is one way to revoke a token, so the old proxies may still serve its tasks.
+/// Returns true if the task's token is revoked. The gate ignores such a task, because the old proxies still serve it
+/// while new ones with trust.revoked are being deployed.
 bool StartGateDriver::is_revoked(std::string_view node) const {
   const TrustDriver* const trust = sources_.gossip.trust();
   const trust::Peer* const peer = trust == nullptr ? nullptr : trust->guard().roster().named(node);

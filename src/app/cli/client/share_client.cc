@@ -16,8 +16,8 @@ namespace {
 // If no sidecar responds, we try this many times. Each attempt can take 3 s, so the command fails within about 9 s.
 constexpr int kFetchAttemptsMax = 3;
 
-/// Removes the sidecars that are not shoal, since they never answer. Their tags are asked for, because a member
-/// of 1.0.0 gives no SidecarShares::error_kind, and its reload would otherwise be refused.
+/// Removes members that have the role sidecar but do not run shoal, such as the Go prototype, since they never answer.
+/// They are recognised by their gossip tags, because a member of 1.0.0 does not report SidecarShares::error_kind.
 void omit_foreign_sidecars(Client& client, std::vector<admin::SidecarShares>& sidecars) {
   if (std::all_of(sidecars.begin(), sidecars.end(), [](const auto& each) { return each.error.empty(); })) return;
   for (const admin::Member& member : client.members()) {
