@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory_resource>
 #include <set>
 #include <utility>
 
@@ -119,10 +120,12 @@ class LeaseFlags final : private CallHandler {
   Calls& calls_;
   std::size_t calls_max_;
   Rng rng_;
-  std::map<Id, Entry> flags_;
-  std::set<std::pair<Instant, Id>> queue_;
-  std::map<CallId, Call> open_;
-  std::deque<Result> results_;
+  // An idle task may poll for good, so the nodes of these containers are used again instead of being allocated.
+  std::pmr::unsynchronized_pool_resource nodes_;
+  std::pmr::map<Id, Entry> flags_{&nodes_};
+  std::pmr::set<std::pair<Instant, Id>> queue_{&nodes_};
+  std::pmr::map<CallId, Call> open_{&nodes_};
+  std::pmr::deque<Result> results_{&nodes_};
 };
 
 }  // namespace shoal::etcd
