@@ -89,7 +89,8 @@ def test_deploy_takes_back_a_version_that_crashes_or_hangs_in_its_probation(scen
 
 @test(seconds=90)
 def test_deploy_does_not_blame_a_version_for_the_errors_that_the_old_one_had_too(scene):
-    service, _ = with_old_task(scene, "v1")
+    # With ejection, the old version would stand in for the failing new one at times.
+    service, _ = with_old_task(scene, "v1", {"haproxy": {"eject": False}})
     Traffic(service.port, rate=20, paths=("/broken",), seconds=90).wait(20)
     service.deploy("version=v2", background(service.task("new", "v2")), says=["deployed version=v2"])
     service.check_serves("new")

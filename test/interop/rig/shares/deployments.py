@@ -71,9 +71,9 @@ def with_etcd_alone(scene, **settings):
     return Service(scene, sidecar, haproxy.http_port, cluster.settings(value="json", **settings))
 
 
-def with_old_task(scene, version):
+def with_old_task(scene, version, more=None):
     haproxy = scene.haproxy()
-    service = Service(scene, scene.sidecar(haproxy), haproxy.http_port)
+    service = Service(scene, scene.sidecar(haproxy, more=more), haproxy.http_port)
     old = service.task("old", version).start()
     run(service.sidecar, "wait --serving 1 --timeout 40s")
     return service, old
