@@ -7,8 +7,8 @@
 
 #include "base/words.h"
 #include "config/text.h"
-#include "haproxy/config/config_template.h"
 #include "haproxy/words.h"
+#include "proxy/own_lines.h"
 
 namespace shoal::proxy {
 namespace {
@@ -171,6 +171,27 @@ void BackendTables::find_trouble(std::vector<admin::Finding>& out) const {
   find_bypasses(out);
 }
 
+void BackendTables::find_empty_backends(std::span<const haproxy::FileServer> servers,
+                                        std::vector<admin::Finding>& out) const {
+  for (const std::string& backend : backends_named_in(loaded_)) {
+    const auto is_its = [&backend](const haproxy::FileServer& server) { return server.pool.view() == backend; };
+    // find_unused() reports a backend that has a table.
+    if (is_routed(backend) || loaded_.contains(std::string(kOneBackend) + backend) ||
+        backend == config_.haproxy.backend || std::any_of(servers.begin(), servers.end(), is_its)) {
+      continue;
+    }
+    out.push_back({"proxy.lines", "they name the backend `" + backend + "`, which has no route and no task",
+                   "requests that the lines send there get 503", "start its tasks, or correct the name",
+                   admin::kWarning, backend});
+  }
+}
+
+bool BackendTables::is_routed(const std::string& backend) const {
+  const auto& fixed = router_.rules().fixed;
+  const auto leads_there = [&backend](const auto& route) { return route.second.backend == backend; };
+  return router_.table().is_owner(backend) || std::any_of(fixed.begin(), fixed.end(), leads_there);
+}
+
 void BackendTables::find_bypasses(std::vector<admin::Finding>& out) const {
   if (restricted_.empty()) return;
   const route::Routes routes = router_.in_force();
@@ -193,17 +214,13 @@ void BackendTables::find_unused(std::vector<admin::Finding>& out) const {
   const Lines& lines = config_.proxy.lines;
   Names own = own_sections(lines, "backend");
   own.merge(own_sections(lines, "listen"));
-  const route::Router::Rules& rules = router_.rules();
   std::optional<UnroutedTables> unrouted;
   for (const auto& [backend, keys] : keys_by_backend(config_)) {
     if (own.contains(backend) && keys.starts_with("lines")) {
       out.push_back(table_finding(backend, "its lines are unused: proxy.lines.sections has that backend",
                                   "move the lines into that section", admin::kError));
     }
-    const auto leads_there = [&name = backend](const auto& route) { return route.second.backend == name; };
-    const bool is_routed =
-        router_.table().is_owner(backend) || std::any_of(rules.fixed.begin(), rules.fixed.end(), leads_there);
-    if (is_routed || own.contains(backend) || is_chosen_by_lines(lines, backend)) continue;
+    if (is_routed(backend) || own.contains(backend) || is_chosen_by_lines(lines, backend)) continue;
     if (!unrouted) unrouted.emplace(router_);
     out.push_back(unrouted->describe(backend, keys));
   }

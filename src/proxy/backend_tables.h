@@ -9,12 +9,14 @@
 
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "admin/findings.h"
 #include "base/log.h"
 #include "config/config.h"
+#include "haproxy/config/config_template.h"
 #include "proxy/proxy_config.h"
 #include "route/router.h"
 
@@ -32,8 +34,11 @@ class BackendTables {
   /// Logs each problem once, after it has persisted for a few seconds. Call this after each event loop iteration.
   void poll(Instant now);
   void find_trouble(std::vector<admin::Finding>& out) const;
+  /// Finds the backends that the lines refer to, and that have neither a route nor one of these servers.
+  void find_empty_backends(std::span<const haproxy::FileServer> servers, std::vector<admin::Finding>& out) const;
 
  private:
+  [[nodiscard]] bool is_routed(const std::string& backend) const;
   void find_unused(std::vector<admin::Finding>& out) const;
   /// Finds routes such as admin.example.com/api, whose backend lacks the password that admin.example.com has.
   void find_bypasses(std::vector<admin::Finding>& out) const;

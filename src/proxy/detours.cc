@@ -28,18 +28,19 @@ void write_way_back(const ConfigOptions& options, ConfigLines& out) {
 
 }  // namespace
 
-void write_detour_switches(bool has_memory_budget, ConfigLines& out) {
+void write_detour_switches(bool has_memory_budget, const ConnectionLimits& connections, ConfigLines& out) {
   constexpr std::string_view kIsLimited = "{ var(txn.shoal_max_body) -m found }";
   // In HTTP/2, no header says whether a request without a length has a body. A gRPC stream has no sensible total size,
   // and would stall in the filter of HAProxy 3.2 and 3.4.
   out.line({"use_backend shoal_metered if ", kIsLimited, " { req.hdr(transfer-encoding) -m found } || ", kIsLimited,
             " { fc_http_major ge 2 } !{ method GET HEAD OPTIONS } !{ req.hdr(content-length) -m found } !", kIsGrpc});
   // Each request on a detour counts twice against maxconn, so those that stay open for long do not take it.
-  // It also needs twice the buffers, so compression gets only a part of the room (memory/admission.h).
+  // Compression is optional, so it gets only a part of the inner connections, and of the room (memory/admission.h).
   out.line({"use_backend shoal_compressed if ", has_option(route::kCompress),
             " { req.hdr(accept-encoding) -m sub gzip }",
             " !{ req.hdr(upgrade) -m found } !{ req.hdr(accept) -m beg text/event-stream } !", kIsGrpc, " !",
-            kHasOddUrl, " !{ stopping } { be_conn(shoal_compressed) lt 1000 }",
+            kHasOddUrl, " !{ stopping } { be_conn(shoal_compressed) lt ",
+            std::to_string(connections.inner == 0 ? 1000 : connections.inner / 2), " }",
             has_memory_budget ? " { be_conn(shoal_compressed),mul(4),sub(proc.shoal_room) lt 0 }" : ""});
 }
 

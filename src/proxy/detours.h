@@ -19,7 +19,7 @@ struct DetourSurroundings {
 };
 
 /// Writes a frontend's `use_backend` lines for the requests that need a filter.
-void write_detour_switches(bool has_memory_budget, ConfigLines& out);
+void write_detour_switches(bool has_memory_budget, const ConnectionLimits& connections, ConfigLines& out);
 void write_detours(const ConfigOptions& options, const DetourSurroundings& around, ConfigLines& out);
 
 }  // namespace shoal::proxy

@@ -7,7 +7,7 @@
 #include "base/hash.h"
 #include "base/words.h"
 #include "haproxy/words.h"
-#include "proxy/closed_backends.h"
+#include "proxy/own_lines.h"
 
 namespace shoal::proxy {
 namespace {

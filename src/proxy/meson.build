@@ -1,18 +1,23 @@
-# Builds the proxy library, which generates the haproxy.cfg of `shoal proxy` and checks passwords. It does no I/O.
+# Builds the proxy library, which generates the haproxy.cfg of `shoal proxy`, decides when HAProxy loads it, and checks
+# passwords. It does no I/O.
 proxy_sources = files(
   'answer_rules.cc',
   'auth_probe.cc',
   'auth_rules.cc',
   'backend_tables.cc',
-  'closed_backends.cc',
   'detours.cc',
   'error_pages.cc',
   'forwarded_headers.cc',
   'haproxy_variables.cc',
   'listeners.cc',
+  'loader/configuration.cc',
+  'loader/lines_choice.cc',
+  'loader/loader.cc',
+  'loader/loader_report.cc',
   'memory/admission.cc',
   'memory/budget.cc',
   'memory/relief.cc',
+  'own_lines.cc',
   'password_check.cc',
   'password_queue.cc',
   'proxy_config.cc',

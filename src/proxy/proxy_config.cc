@@ -13,12 +13,12 @@
 #include "haproxy/config/grace_line.h"
 #include "haproxy/words.h"
 #include "proxy/auth_rules.h"
-#include "proxy/closed_backends.h"
 #include "proxy/config_lines.h"
 #include "proxy/detours.h"
 #include "proxy/error_pages.h"
 #include "proxy/forwarded_headers.h"
 #include "proxy/memory/admission.h"
+#include "proxy/own_lines.h"
 #include "proxy/route_rules.h"
 #include "route/option_values.h"
 
@@ -198,7 +198,7 @@ class ConfigText : private ConfigLines {
     section({"global"});
     line({"stats socket ", files_.admin_socket, " mode 600 level admin expose-fd listeners"});
     lines({"stats timeout 1h", "stats maxconn 20",
-           "fd-hard-limit 65536   # maxconn follows from it, or from `ulimit -Hn`.",
+           "fd-hard-limit " + std::to_string(kOpenFilesMax) + "   # maxconn follows from it, or from `ulimit -Hn`.",
            "noreuseport           # A port that is taken is an error.",
            "hard-stop-after 24h   # Websockets outlive the reload for another service.", "tune.http.maxhdr 500",
            "tune.h2.max-concurrent-streams 250"});
@@ -230,7 +230,7 @@ class ConfigText : private ConfigLines {
       block(haproxy::kNoChrootLines);
     }
     line({haproxy::kSteeringLine, " int(0)"});
-    if (!options_.is_for_editing) line({lines_mark_line(lines_)});
+    if (!options_.mark.empty()) line({"set-var ", kMarkVariable, " str(", options_.mark, ")"});
     user_lines(without_grace(lines_for(lines_, "global")));
   }
 
@@ -392,6 +392,9 @@ class ConfigText : private ConfigLines {
     section({"frontend shoal_www"});
     write_binds(options_.http, "");
     write_https_binds();
+    if (connections_.clients > 0 && !has_keyword(lines_for(lines_, "defaults"), "maxconn")) {
+      line({"maxconn ", std::to_string(connections_.clients), "   # The rest is for the proxy's own sockets."});
+    }
     if (options_.has_access_log) block(kAccessLogLines);
     for (const Cidr& range : options_.trusted) {
       line({"acl shoal_trusted src ", acl_pattern(range)});
@@ -410,7 +413,8 @@ class ConfigText : private ConfigLines {
     write_catch_up_rules();
     forwarded.write_request_rules(*this);
     if (options_.http && options_.https) write_redirect();
-    const std::string_view own = lines_for(lines_, "frontend");
+    const std::string rewritten = with_local_allow(lines_for(lines_, "frontend"));
+    const std::string_view own = rewritten;
     const std::size_t switching = start_of_switching_rules(own);
     const std::string_view last_lines = own.substr(switching);
     rules_.write_response_rules();
@@ -499,7 +503,7 @@ class ConfigText : private ConfigLines {
       line({"use_backend %[var(txn.shoal_route),field(1,/)] if ", kIsRouted, " !{ var(txn.shoal_options) -m found }"});
     }
     rules_.write_switches();
-    if (options_.has_lua) write_detour_switches(budget_.bytes > 0, *this);
+    if (options_.has_lua) write_detour_switches(budget_.bytes > 0, connections_, *this);
     line({"use_backend shoal_unrouted unless ", kIsRouted});
     line({"use_backend %[var(txn.shoal_route),field(1,/)]"});
     line({"default_backend shoal_successor"});
@@ -584,6 +588,7 @@ class ConfigText : private ConfigLines {
   // cannot run both kinds of script for one request, so ours must be shared if the user's are, or may be after editing.
   const bool shares_lua_ = options_.is_for_editing || has_keyword(lines_for(lines_, "global"), "lua-load");
   const MemoryBudget budget_ = memory_budget(options_, lines_);
+  const ConnectionLimits connections_ = connection_limits(options_, lines_);
   RouteRules rules_{
       options_,
       *this,
@@ -599,6 +604,7 @@ Files::Files(const std::string& directory)
       config_template(directory + "/haproxy.cfg.template"),
       good_lines(directory + "/lines.json"),
       failed_lines(directory + "/lines.failed"),
+      served_backends(directory + "/lines.served"),
       hold_script(directory + "/hold.lua"),
       challenge_script(directory + "/challenge.lua"),
       routes_script(directory + "/routes.lua"),
@@ -645,6 +651,15 @@ MemoryBudget memory_budget(const ConfigOptions& options, const Lines& lines) {
   MemoryBudget budget{options.is_for_editing ? 0 : options.memory_bytes, own_buffer_bytes(options)};
   if (const auto bytes = route::bytes_of(global_value(lines, "tune.bufsize")); bytes > 0U) budget.buffer_bytes = *bytes;
   return budget;
+}
+
+ConnectionLimits connection_limits(const ConfigOptions& options, const Lines& lines) {
+  // A copy for editing may run on another host, or get a `maxconn` of its own.
+  if (options.is_for_editing) return {};
+  const std::string_view own = global_value(lines, "maxconn");
+  if (!own.empty()) return ConnectionLimits::within(haproxy::number_or_zero(own));
+  const bool sets_open_files = has_keyword(lines_for(lines, "global"), "fd-hard-limit ulimit-n");
+  return sets_open_files ? ConnectionLimits() : ConnectionLimits::for_open_files(options.open_files);
 }
 
 bool has_own_persistence(const Lines& lines, std::string_view backend) {

@@ -3,6 +3,7 @@
 // the template are validated backend names.
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -21,10 +22,16 @@ namespace shoal::proxy {
 struct Files {
   explicit Files(const std::string& directory);
 
+  /// Returns the paths of the sockets that haproxy.cfg binds.
+  [[nodiscard]] std::array<std::string*, 5> haproxy_sockets() {
+    return {&admin_socket, &hand_over_socket, &reroute_socket, &auth_socket, &detour_socket};
+  }
+
   std::string config;
   std::string config_template;
   std::string good_lines;    // This file saves the last version of the user's `Lines` with which HAProxy has served.
   std::string failed_lines;  // This file exists if HAProxy has failed with newer `Lines` that had passed every check.
+  std::string served_backends;  // This file lists the backends that were open with the last good lines.
   std::string hold_script;
   std::string challenge_script;
   std::string routes_script;
@@ -65,6 +72,9 @@ inline constexpr std::string_view kOneBackend = "backend.";
 [[nodiscard]] std::optional<Lines> lines_from_json(std::string_view text);
 /// Returns the names of the user's additional sections of the given kind ("backend", "frontend" or "listen").
 [[nodiscard]] std::set<std::string, std::less<>> own_sections(const Lines& lines, std::string_view kind);
+
+/// A HAProxy process can be asked for this variable, which identifies the configuration that it has loaded.
+inline constexpr std::string_view kMarkVariable = "proc.shoal_lines";
 
 /// This runtime command is sent just before a reload, to tell the running HAProxy process that it is being replaced.
 /// Once that process is stopping, it forwards any further requests to the new process for routing.
@@ -107,12 +117,15 @@ struct ConfigOptions {
   Inputs inputs{};
   std::uint64_t memory_bytes = 0;  // This is the budget from proxy.memory_limit, or zero.
   std::uint64_t processors = 1;    // HAProxy has a thread for each, unless the user's lines set `nbthread`.
+  std::uint64_t open_files = 0;    // This is HAProxy's hard limit on open files, or zero if that is unknown.
   // This goes into the keys of the sticky cookies. If it is empty, as in a copy for editing, no key is written.
   std::string cookie_secret{};
+  std::string mark{};  // HAProxy gets this text in kMarkVariable, unless it is empty.
 };
 
 /// A copy for editing has no budget, because it runs with a plain sidecar, which would not update the limits.
 [[nodiscard]] MemoryBudget memory_budget(const ConfigOptions& options, const Lines& lines);
+[[nodiscard]] ConnectionLimits connection_limits(const ConfigOptions& options, const Lines& lines);
 /// Returns the contents of the files that the template refers to and that depend on `options`, by their paths.
 [[nodiscard]] std::map<std::string, std::string> side_files(const ConfigOptions& options);
 /// Returns true if the user's lines give the backend a persistence of their own, so that `sticky` has no effect there.

@@ -29,4 +29,9 @@ void restore_descriptor_limit() {
   if (is_raised) ::setrlimit(RLIMIT_NOFILE, &original_limit);
 }
 
+std::size_t hard_descriptor_limit() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : 0;
+}
+
 }  // namespace shoal::reactor

@@ -10,5 +10,7 @@ namespace shoal::reactor {
 std::size_t raise_descriptor_limit();
 /// Undoes raise_descriptor_limit(). Call this in a child before exec. It is async-signal-safe.
 void restore_descriptor_limit();
+/// Returns the hard limit, or 0 if it cannot be read.
+[[nodiscard]] std::size_t hard_descriptor_limit();
 
 }  // namespace shoal::reactor

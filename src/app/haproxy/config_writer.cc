@@ -104,7 +104,7 @@ void ConfigWriter::reread() {
 
 void ConfigWriter::finish_reread() {
   reread_ = Reread::kNone;
-  if (config_.proxy.is_on) return;  // In `shoal proxy`, ProxyReloads reloads HAProxy and replies to the parent process.
+  if (config_.proxy.is_on) return;  // In `shoal proxy`, LoaderDriver reloads HAProxy and replies to the parent process.
   if (reload_) reload_->reloader().reset_backoff(loop_.now());
   const std::string& fault = sync_->faults().of_template;
   if (reload_ && reload_->reloader().will_reload_first(loop_.now())) return reply_to_parent(kReplyNoReload);

@@ -6,7 +6,6 @@
 #include "app/common/reload_signal.h"
 #include "app/haproxy/haproxy_program.h"
 #include "haproxy/runtime/reply_texts.h"
-#include "reactor/fs/directory.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 #include "reactor/system.h"
@@ -22,9 +21,6 @@ constexpr HaproxyRequest::Options kReloadRequest = {.line = "reload\n", .reply_b
 
 haproxy::Reloader::Options reloader_options(const config::Haproxy& settings) {
   haproxy::Reloader::Options options{{}, !settings.reload_command.empty(), !settings.command.empty()};
-  // In runtime mode, only `shoal proxy` reloads HAProxy, for example to add a backend. Skip the usual pause before a
-  // reload, because a new service may be waiting for that backend.
-  options.is_prompt = settings.mode == config::Mode::kRuntime;
   for (const config::RuntimeSocket& socket : settings.sockets) options.is_master.push_back(socket.is_master);
   return options;
 }
@@ -51,25 +47,18 @@ void HaproxyReload::poll() {
   for (std::size_t i = 0; i < core_.proxies(); ++i) {
     const haproxy::RuntimeSession& session = core_.session(i);
     bool is_crowded = true;
-    for (std::size_t slot = 0; slot < haproxy::kOldMax; ++slot) {
-      is_crowded =
-          is_crowded && session.has_old(slot) && (!patience_ || loop_.now() < session.old_since(slot) + *patience_);
-    }
+    for (std::size_t slot = 0; slot < haproxy::kOldMax; ++slot) is_crowded = is_crowded && session.has_old(slot);
     const haproxy::Reloader::Process process{session.info().pid, session.info().start_time_sec};
     reloader_.observe(loop_.now(), i, session.is_up() ? process : haproxy::Reloader::Process{}, is_crowded);
   }
   if (loop_.now() >= reloader_.next_deadline()) {
     for (std::size_t i = 0; i < core_.proxies(); ++i) reloader_.observe_master(i, master_state(i));
   }
-  const auto may_act = [this] { return !is_held_ || reloader_.is_loading(); };
-  const bool is_request_due = !is_held_ && !reloader_.is_loading() && loop_.now() >= reloader_.next_deadline();
-  const bool lacks_disk = is_request_due && !socket_directory_.empty() && reactor::is_read_only(socket_directory_);
-  if (may_act() && !lacks_disk) reloader_.on_deadline(loop_.now());
+  reloader_.on_deadline(loop_.now());
   for (auto effects = reloader_.take_effects(); !effects.empty(); effects = reloader_.take_effects()) {
     for (const haproxy::Reloader::Effect& effect : effects) carry_out(effect);
   }
-  if (lacks_disk) return timer_.at(loop_.now() + 1s);
-  timer_.at(may_act() ? reloader_.next_deadline() : kNever);
+  timer_.at(reloader_.next_deadline());
 }
 
 void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {

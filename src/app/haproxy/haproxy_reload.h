@@ -3,10 +3,8 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "app/common/haproxy_request.h"
@@ -29,13 +27,6 @@ class HaproxyReload {
   /// Callers report events directly to the Reloader. The next `poll` performs the resulting actions.
   [[nodiscard]] haproxy::Reloader& reloader() { return reloader_; }
   [[nodiscard]] const haproxy::Reloader& reloader() const { return reloader_; }
-  /// A reload is postponed while too many old HAProxy processes are still draining. This call limits the delay: the
-  /// reload proceeds once one of those processes has been draining for `age`.
-  void set_old_process_patience(Duration age) { patience_ = age; }
-  /// While this is set, HAProxy is not asked to reload, because its file is known to fail.
-  void hold_back(bool is_held) { is_held_ = is_held; }
-  /// Postpones each reload while this directory is read-only. HAProxy's master would exit, for lack of its socket.
-  void set_socket_directory(std::string directory) { socket_directory_ = std::move(directory); }
   /// Call this after each iteration of the event loop.
   void poll();
 
@@ -56,9 +47,6 @@ class HaproxyReload {
   // Has one entry per configured socket, which is null unless the socket is a master socket.
   std::vector<std::unique_ptr<HaproxyRequest>> masters_;
   reactor::Timer timer_;
-  std::optional<Duration> patience_;
-  std::string socket_directory_;
-  bool is_held_ = false;
 };
 
 }  // namespace shoal::app

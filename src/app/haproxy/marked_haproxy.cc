@@ -24,7 +24,7 @@ pid_t marked_holder_of(const config::Config& config, ino_t inode) {
 
 pid_t master_without_socket(const config::Config& config) {
   const config::RuntimeSocket& socket = config.haproxy.sockets[0];
-  if (!config.proxy.is_on || reactor::owner_of(socket.name)) return 0;
+  if (!config.proxy.is_on) return 0;
   pid_t master = 0;
   // A HAProxy that is stopping has closed its ports, and a worker whose master has died has an unmarked parent.
   const auto look_at = [&](const reactor::PortListener& listener) {

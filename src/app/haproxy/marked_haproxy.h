@@ -14,8 +14,8 @@ namespace shoal::app {
 [[nodiscard]] inline std::string haproxy_mark(const std::string& socket) { return "SHOAL_SUPERVISED=" + socket; }
 /// Returns a process of the HAProxy with these settings that has the socket `inode` open, or 0.
 [[nodiscard]] pid_t marked_holder_of(const config::Config& config, ino_t inode);
-/// Returns the master of the proxy's HAProxy if that listens on one of the proxy's ports although the file of its
-/// runtime socket is missing. Returns 0 otherwise.
+/// Returns the master of the proxy's HAProxy if that listens on one of the proxy's ports, and 0 otherwise. This reads
+/// all of /proc, so call it only if nobody answers on the runtime socket.
 [[nodiscard]] pid_t master_without_socket(const config::Config& config);
 
 }  // namespace shoal::app

@@ -11,6 +11,7 @@
 #include "app/proxy/certificates/local_authority.h"
 #include "app/proxy/haproxy/damaged_files.h"
 #include "app/proxy/haproxy/https_sources.h"
+#include "app/proxy/haproxy/lines_check.h"
 #include "app/proxy/haproxy/port_check.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "app/proxy/haproxy/proxy_inputs.h"
@@ -56,10 +57,7 @@ Result<void> unless_disk_is_full(const proxy::Files& files, const Result<void>& 
 
 std::string fault_of_lines(const config::Config& config, const route::Routes& routes, const proxy::Inputs& inputs) {
   if (config.proxy.lines.empty()) return {};
-  const std::string fault =
-      search_lines(config,
-                   {.wanted = config.proxy.lines, .routed = wanted_backends(config, {}, routes), .inputs = inputs})
-          .fault;
+  const std::string fault = check_lines(config, config.proxy.lines, wanted_backends(config, {}, routes), inputs).fault;
   return fault.empty() ? fault : "proxy.lines: " + fault;
 }
 
@@ -240,10 +238,7 @@ Result<void> prepare_proxy(const config::Config& config,
       kPublicFile);
   if (saved.ok()) saved = update_file(files.logins_map, proxy::logins_map_text(inputs.auth), kPrivateFile);
   if (!saved.ok()) return directory_error(saved.error(), "proxy.dir");
-  saved = first_start.write_template();
-  if (saved.ok()) saved = update_closed_mark(files, config.gossip);
-  if (saved.ok()) saved = save_https_sources(config);
-  return unless_disk_is_full(files, saved);
+  return unless_disk_is_full(files, first_start.write_template());
 }
 
 Result<void> check_replacement(const config::Loaded& loaded, bool has_settings_file) {

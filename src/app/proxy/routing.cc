@@ -40,7 +40,7 @@ bool is_own_backend(const proxy::Lines& lines, const std::string& backend) {
 
 /// Returns why the proxy answers 503 for the route, or an empty string. The details are left to `shoal doctor`, because
 /// they quote the settings, and anybody may see the routes on http.bind.
-std::string why_closed(const admin::RouteRow& row, const ProxyReloads& reloads) {
+std::string why_closed(const admin::RouteRow& row, const LoaderDriver& reloads) {
   if (row.option(route::kRedirectTo)) return {};
   for (std::string_view names = row.option(route::kAuth).value_or(""); !names.empty();) {
     const std::string_view name = take_until(names, ',');
@@ -48,7 +48,7 @@ std::string why_closed(const admin::RouteRow& row, const ProxyReloads& reloads) 
     return "the route has auth=" + std::string(name) + ", which the proxy cannot set up; run `shoal doctor` to see why";
   }
   const bool needs_backend = !row.option(route::kRedirect) && !row.option(route::kRespond) && !row.maintenance_message;
-  if (!needs_backend || !reloads.has_closed(row.backend)) return {};
+  if (!needs_backend || !reloads.loader().usable().has_closed(row.backend)) return {};
   return "the proxy has closed the route's backend, because HAProxy refuses its lines; run `shoal doctor` to see which";
 }
 
@@ -66,7 +66,7 @@ Result<void> Routing::open() {
 
 void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteService::TellCore tell_core) {
   writer_ = &writer;
-  if (config_.proxy.is_on) reloads_ = std::make_unique<ProxyReloads>(loop_, config_, log_, core, writer);
+  if (config_.proxy.is_on) reloads_ = std::make_unique<LoaderDriver>(loop_, config_, log_, core, writer);
   route_service_ =
       std::make_unique<RouteService>(loop_, config_, log_, core, router_, reloads_.get(), std::move(tell_core));
   if (reloads_ == nullptr) return;
@@ -76,7 +76,7 @@ void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteServic
   auth_ = std::make_unique<AuthWatch>(loop_, config_, log_, *route_service_, *reloads_);
   memory_ = std::make_unique<MemoryGuard>(loop_, config_, log_, core, *reloads_);
   serve_passwords();
-  reloads_->on_lost_sockets([this] { serve_passwords(); });
+  reloads_->on_lost_files([this] { serve_passwords(); });
   if (config_.proxy.https) {
     https_ = std::make_unique<HttpsService>(
         loop_, config_, log_, core, *reloads_, [this] { return served_hosts(); }, [this] { return routed_hosts(); });
@@ -125,7 +125,7 @@ void Routing::on_announcement(std::string_view node, Bytes payload) {
 
 void Routing::poll(bool awaits_etcd) {
   if (is_closed_) return;
-  if (reloads_ != nullptr && reloads_->has_loaded_lines()) tables_.set_loaded_lines(reloads_->lines());
+  if (reloads_ != nullptr && reloads_->loader().has_loaded_lines()) tables_.set_loaded_lines(reloads_->lines());
   route_service_->poll(awaits_etcd || peers_.is_catching_up(), writer_->servers());
   if (gossip_.is_on()) peers_.poll();
   if (reloads_ == nullptr) return;
@@ -164,7 +164,8 @@ void Routing::close() {
 
 sidecar::OwnReload Routing::reload_stage() const {
   if (is_reloading()) return sidecar::OwnReload::kLoading;
-  return reloads_ != nullptr && reloads_->is_reload_due() ? sidecar::OwnReload::kDue : sidecar::OwnReload::kNone;
+  return reloads_ != nullptr && reloads_->loader().is_reload_due() ? sidecar::OwnReload::kDue
+                                                                   : sidecar::OwnReload::kNone;
 }
 
 std::set<std::string> Routing::served_hosts(bool needs_https) const {
@@ -340,7 +341,10 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   if (passwords_ != nullptr) passwords_->find_trouble(out);
   if (memory_ != nullptr) memory_->find_trouble(out);
   route_service_->mixed_backends().find_trouble(out);
-  if (reloads_ != nullptr && has_caught_up()) tables_.find_trouble(out);
+  if (reloads_ != nullptr && has_caught_up()) {
+    tables_.find_trouble(out);
+    tables_.find_empty_backends(writer_->servers(), out);
+  }
   if (https_ != nullptr) https_report().find_trouble(out);
 }
 

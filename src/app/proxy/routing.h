@@ -17,7 +17,7 @@
 #include "app/proxy/auth/password_server.h"
 #include "app/proxy/certificates/https_service.h"
 #include "app/proxy/cold_start.h"
-#include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/haproxy/loader_driver.h"
 #include "app/proxy/memory/memory_guard.h"
 #include "app/proxy/routes/known_peers.h"
 #include "app/proxy/routes/route_peers.h"
@@ -43,7 +43,7 @@ class Routing final : public RouteOwner {
   void handle_requests(admin::ApiDispatcher& api);
   [[nodiscard]] RouteService& route_service() { return *route_service_; }
   /// Returns null except in `shoal proxy`.
-  [[nodiscard]] const ProxyReloads* reloads() const { return reloads_.get(); }
+  [[nodiscard]] const LoaderDriver* reloads() const { return reloads_.get(); }
   [[nodiscard]] route::Router& router() { return router_; }
 
   // The next three methods receive gossip events. Call them before passing the same event to sidecar::Core. A result of
@@ -109,7 +109,7 @@ class Routing final : public RouteOwner {
   route::Router router_;
   RoutePeers peers_;
   proxy::BackendTables tables_{config_, log_, router_};
-  std::unique_ptr<ProxyReloads> reloads_;  // This is null except in `shoal proxy`.
+  std::unique_ptr<LoaderDriver> reloads_;  // This is null except in `shoal proxy`.
   std::unique_ptr<RouteService> route_service_;
   std::unique_ptr<HttpsService> https_;        // This is null unless proxy.https is set.
   std::unique_ptr<AuthWatch> auth_;            // This is null except in `shoal proxy`.

@@ -71,26 +71,17 @@ void ReloadReporter::poll() {
 }
 
 const char* ReloadReporter::follow(admin::ReloadReport& report) {
-  const ProxyReloads* const reloads = routing_ != nullptr ? routing_->reloads() : nullptr;
+  const LoaderDriver* const reloads = routing_ != nullptr ? routing_->reloads() : nullptr;
   const char* awaits = reloads != nullptr ? follow_proxy(*reloads, report) : follow_template(report);
   if (awaits == nullptr && routing_ != nullptr) awaits = follow_routes(report);
   report.has_reloaded_haproxy = has_new_haproxy();
   return awaits;
 }
 
-const char* ReloadReporter::follow_proxy(const ProxyReloads& reloads, admin::ReloadReport& report) const {
-  if (reloads.is_preparing_for_hangup()) return "HAProxy's new configuration to be checked and loaded";
-  if (reloads.awaits_outcome()) return kAwaitsHaproxy;
-  for (std::string& fault : reloads.lines_faults()) report.faults.push_back(std::move(fault));
-  for (const InputFault& fault : reloads.input_faults()) {
-    report.faults.push_back(fault.setting + ": " + fault.text + " (meanwhile, " + fault.effect + ")");
-  }
-  if (!reloads.file_fault().empty()) {
-    report.faults.push_back(config_.haproxy.config_file + " is not written: " + std::string(reloads.file_fault()) +
-                            "; `shoal doctor` shows the fix");
-  } else if (!reloads.reload_fault().empty()) {
-    report.faults.push_back(failed_reload(reloads.reload_fault()));
-  }
+const char* ReloadReporter::follow_proxy(const LoaderDriver& reloads, admin::ReloadReport& report) {
+  if (reloads.is_loading()) return kAwaitsHaproxy;
+  if (reloads.loader().is_busy()) return "HAProxy's new configuration to be checked and loaded";
+  for (std::string& fault : reloads.faults()) report.faults.push_back(std::move(fault));
   return nullptr;
 }
 

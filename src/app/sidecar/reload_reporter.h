@@ -31,7 +31,7 @@ class ReloadReporter {
  private:
   // Each step returns what it is still waiting for. Otherwise it adds its faults to `report`, and returns null.
   [[nodiscard]] const char* follow(admin::ReloadReport& report);
-  [[nodiscard]] const char* follow_proxy(const ProxyReloads& reloads, admin::ReloadReport& report) const;
+  [[nodiscard]] static const char* follow_proxy(const LoaderDriver& reloads, admin::ReloadReport& report);
   [[nodiscard]] const char* follow_template(admin::ReloadReport& report);
   [[nodiscard]] const char* follow_parent(admin::ReloadReport& report);
   [[nodiscard]] const char* follow_routes(admin::ReloadReport& report) const;

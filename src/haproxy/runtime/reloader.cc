@@ -33,8 +33,7 @@ constexpr int kMissesMax = 5;
 
 }  // namespace
 
-Reloader::Reloader(const Options& options, Rng rng)
-    : rng_(rng), pause_after_write_(options.is_prompt ? Duration{} : kReloadPause), sockets_(options.is_master.size()) {
+Reloader::Reloader(const Options& options, Rng rng) : rng_(rng), sockets_(options.is_master.size()) {
   if (options.has_command) targets_.push_back({Effect::Kind::kRunCommand, 0, sockets_.size()});
   for (std::size_t i = 0; i < sockets_.size(); ++i) {
     if (!options.has_command && (options.is_master[i] || (options.is_supervised && i == 0))) {
@@ -85,7 +84,7 @@ void Reloader::on_file_written(Instant now) {
     }
     // Skip the back-off if some HAProxies did reload, so that one failing HAProxy does not delay the working ones.
     const bool has_partly_worked = target.is_backing_off() && any(target, Progress::kReplaced);
-    if (target.phase == Phase::kIdle || has_partly_worked) enter(target, Phase::kQueued, now + pause_after_write_);
+    if (target.phase == Phase::kIdle || has_partly_worked) enter(target, Phase::kQueued, now + kReloadPause);
   }
   for (std::size_t i = 0; i < sockets_.size(); ++i) report_out_of_reach(i);
 }

@@ -44,10 +44,6 @@ class Reloader {
     std::vector<bool> is_master;  // For each runtime socket, this says whether it is a master socket.
     bool has_command = false;
     bool is_supervised = false;  // If true, shoal itself runs the HAProxy behind the first socket.
-    // If true, Reloader skips its short pause between a write of the file and the reload request. The pause merges
-    // bursts of writes and lets the master get ready, so the caller must instead batch its writes and call
-    // observe_master().
-    bool is_prompt = false;
   };
   struct Process {
     std::uint64_t pid = 0;  // The pid is 0 if no process responds.
@@ -98,10 +94,6 @@ class Reloader {
   [[nodiscard]] std::string_view failure(std::size_t socket) const;
   /// Returns true if a reload of the first socket's HAProxy is about to be requested.
   [[nodiscard]] bool will_reload_first(Instant now) const;
-  /// Returns true if the first socket's HAProxy was asked to reload and its new process has not responded yet.
-  [[nodiscard]] bool is_loading() const { return !targets_.empty() && targets_.front().phase == Phase::kLoading; }
-  /// Returns true if, as far as we know, the first socket's HAProxy has loaded the latest file.
-  [[nodiscard]] bool is_idle() const { return targets_.empty() || targets_.front().phase == Phase::kIdle; }
   /// Returns true until each reload of the latest file has either succeeded or failed.
   [[nodiscard]] bool is_busy() const;
   [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
@@ -150,7 +142,6 @@ class Reloader {
   [[nodiscard]] bool is_alias(std::size_t socket) const;
 
   Rng rng_;
-  Duration pause_after_write_;
   std::vector<Socket> sockets_;
   std::vector<Target> targets_;
   std::vector<Effect> effects_;

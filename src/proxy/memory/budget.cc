@@ -26,6 +26,9 @@ constexpr std::uint64_t kH2StreamsMax = 250;
 constexpr std::uint64_t kCachesPerBudget = 32;
 constexpr std::uint64_t kCacheBytesMin = kMebibyte / 2;
 constexpr std::uint64_t kCacheBytesMax = 8 * kMebibyte;
+// HAProxy sets aside about 40 open files for itself, and one for the health check of each server that it starts with.
+constexpr std::uint64_t kOtherOpenFiles = 128;
+constexpr std::uint64_t kInnerConnectionsMax = 2000;
 constexpr std::uint64_t kUnlimited = UINT64_MAX;
 
 /// Returns the number that follows `key`, or kUnlimited if there is none. A cgroup without a limit has the word "max".
@@ -83,6 +86,16 @@ std::uint64_t MemoryBudget::h2_streams_max() const {
 std::uint64_t MemoryBudget::cache_bytes(std::uint64_t threads) const {
   if (bytes == 0) return kCacheBytesMax;
   return std::clamp(bytes / kCachesPerBudget / std::max<std::uint64_t>(threads, 1), kCacheBytesMin, kCacheBytesMax);
+}
+
+ConnectionLimits ConnectionLimits::within(std::uint64_t maxconn) {
+  const std::uint64_t inner = std::min(maxconn / 8, kInnerConnectionsMax);
+  return inner == 0 ? ConnectionLimits() : ConnectionLimits{maxconn - inner, inner};
+}
+
+ConnectionLimits ConnectionLimits::for_open_files(std::uint64_t open_files) {
+  // Each connection of a client may need one to a server.
+  return within((std::clamp(open_files, kOtherOpenFiles, kOpenFilesMax) - kOtherOpenFiles) / 2);
 }
 
 std::uint64_t default_budget_bytes(const FileReader& read) {

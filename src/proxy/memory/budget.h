@@ -19,6 +19,8 @@
 namespace shoal::proxy {
 
 inline constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
+/// This is HAProxy's `fd-hard-limit`.
+inline constexpr std::uint64_t kOpenFilesMax = 65536;
 
 struct MemoryBudget {
   std::uint64_t bytes = 0;         // Zero means that the proxy has no budget.
@@ -43,6 +45,17 @@ struct MemoryBudget {
   [[nodiscard]] std::uint64_t h2_streams_max() const;
   /// Returns the value for tune.memory.hot-size, which is how much free memory each of HAProxy's threads keeps.
   [[nodiscard]] std::uint64_t cache_bytes(std::uint64_t threads) const;
+};
+
+/// Some requests enter HAProxy a second time, through a socket in proxy.dir, and such a connection counts against
+/// `maxconn` too. If clients could take all of `maxconn`, their requests would wait for each other for good.
+struct ConnectionLimits {
+  std::uint64_t clients = 0;  // This is the limit of the public frontend. Zero means that it has none of its own.
+  std::uint64_t inner = 0;    // At least this many connections remain for the proxy itself.
+
+  [[nodiscard]] static ConnectionLimits within(std::uint64_t maxconn);
+  /// Returns the limits for the `maxconn` that HAProxy derives from its limit on open files.
+  [[nodiscard]] static ConnectionLimits for_open_files(std::uint64_t open_files);
 };
 
 /// Returns the text of a file, or an empty string if it cannot be read.

@@ -3,11 +3,11 @@ unit_proxy_sources = files(
   'auth_probe_test.cc',
   'auth_rules_test.cc',
   'backend_tables_test.cc',
-  'closed_backends_test.cc',
   'error_pages_test.cc',
   'haproxy_variables_test.cc',
   'listeners_test.cc',
   'memory_test.cc',
+  'own_lines_test.cc',
   'password_queue_test.cc',
   'proxy_config_test.cc',
 )

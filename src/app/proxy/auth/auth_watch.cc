@@ -36,7 +36,7 @@ std::set<std::string> read_name_servers() {
 }  // namespace
 
 AuthWatch::AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log, const RouteService& route_service,
-                     ProxyReloads& reloads)
+                     LoaderDriver& reloads)
     : loop_(loop),
       config_(config),
       log_(log),
@@ -86,7 +86,8 @@ bool AuthWatch::needs_dns(const std::string& name) const {
 
 void AuthWatch::on_last_failure(const std::string& reply) {
   // The variable does not exist before a process's first failure.
-  if (reply.find("type=str") == std::string::npos || reply == last_failure_ || reloads_.is_reload_due()) return;
+  if (reply.find("type=str") == std::string::npos || reply == last_failure_ || reloads_.loader().is_reload_due())
+    return;
   last_failure_ = reply;
   start_probes();
   for (auto& [name, server] : servers_) {
@@ -149,7 +150,7 @@ void AuthWatch::on_answer(const std::string& name, Server& server, const Haproxy
   }
   proxy::AuthVerdict verdict = proxy::judge_auth_probe(name, server.settings, reply.text);
   // A HAProxy that is not running, or has yet to load the name, says nothing about the server.
-  if (verdict.is_down && (reply.connect_error || reloads_.is_reload_due())) return;
+  if (verdict.is_down && (reply.connect_error || reloads_.loader().is_reload_due())) return;
   if (verdict.is_down && !server.verdict.is_down) {
     log_.warn("an authentication server is down", {{"auth", name}, {"reason", verdict.seen}, {"fix", verdict.fix}});
   } else if (!verdict.is_down && server.verdict.is_down) {

@@ -18,7 +18,7 @@
 #include "admin/findings.h"
 #include "admin/route_list.h"
 #include "app/common/haproxy_request.h"
-#include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/haproxy/loader_driver.h"
 #include "app/proxy/routes/route_service.h"
 #include "base/log.h"
 #include "proxy/auth_probe.h"
@@ -29,7 +29,7 @@ class AuthWatch {
  public:
   /// All arguments must outlive this object.
   AuthWatch(reactor::Loop& loop, const config::Config& config, Log& log, const RouteService& route_service,
-            ProxyReloads& reloads);
+            LoaderDriver& reloads);
 
   /// Call this after SIGHUP has reloaded the settings.
   void on_hangup() { timer_.at(loop_.now()); }
@@ -68,7 +68,7 @@ class AuthWatch {
   const config::Config& config_;
   Log& log_;
   const RouteService& route_service_;
-  ProxyReloads& reloads_;
+  LoaderDriver& reloads_;
   const config::RuntimeSocket auth_socket_;
   HaproxyRequest failure_request_;
   reactor::Timer timer_;

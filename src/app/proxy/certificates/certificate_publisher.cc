@@ -36,7 +36,7 @@ class CertificatePublisher::Snapshot final : public Publication {
 };
 
 CertificatePublisher::CertificatePublisher(reactor::Loop& loop, const config::Config& config, const sidecar::Core& core,
-                                           ProxyReloads& reloads, const CertificateStore& store,
+                                           LoaderDriver& reloads, const CertificateStore& store,
                                            std::function<void()> on_published)
     : core_(core),
       reloads_(reloads),
@@ -44,8 +44,11 @@ CertificatePublisher::CertificatePublisher(reactor::Loop& loop, const config::Co
       files_(config.proxy.dir),
       publisher_(loop, config.haproxy, files_.crt_list,
                  {[this] { return std::make_shared<const Snapshot>(files_, store_.list()); }, std::move(on_published),
-                  [this] { reloads_.ensure_reload(); }, [this] { return reloads_.expects_reload(); }}) {
-  reloads_.on_lost_lists([this] {
+                  [this] {
+                    if (!reloads_.is_loading()) reloads_.request_reload();
+                  },
+                  [this] { return reloads_.expects_reload(); }}) {
+  reloads_.on_lost_files([this] {
     if (store_.list() != nullptr) publisher_.invalidate();
   });
 }

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "app/proxy/certificates/certificate_store.h"
-#include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/haproxy/loader_driver.h"
 #include "app/proxy/haproxy/publisher.h"
 
 namespace shoal::app {
@@ -14,7 +14,7 @@ class CertificatePublisher {
  public:
   /// `on_published` is called whenever published() may have changed. All references must outlive this object.
   CertificatePublisher(reactor::Loop& loop, const config::Config& config, const sidecar::Core& core,
-                       ProxyReloads& reloads, const CertificateStore& store, std::function<void()> on_published);
+                       LoaderDriver& reloads, const CertificateStore& store, std::function<void()> on_published);
 
   /// Call this when the store's list has changed.
   void invalidate();
@@ -30,7 +30,7 @@ class CertificatePublisher {
   class Snapshot;
 
   const sidecar::Core& core_;
-  ProxyReloads& reloads_;
+  LoaderDriver& reloads_;
   const CertificateStore& store_;
   const proxy::Files files_;
   Publisher publisher_;

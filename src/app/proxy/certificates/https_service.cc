@@ -20,7 +20,7 @@ constexpr Duration kDeliveryMost = 30s;
 }  // namespace
 
 HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-                           ProxyReloads& reloads, RoutedHosts served_hosts, RoutedHosts all_hosts)
+                           LoaderDriver& reloads, RoutedHosts served_hosts, RoutedHosts all_hosts)
     : loop_(loop),
       config_(config),
       core_(core),
@@ -55,7 +55,7 @@ HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Lo
     if (!listens.ok()) log.error("ACME challenges cannot be answered", {{"reason", listens.error().message}});
   };
   listen();
-  reloads.on_lost_sockets([&config, listen] {
+  reloads.on_lost_files([&config, listen] {
     if (!reactor::owner_of(challenge_socket_of(config))) listen();
   });
 }

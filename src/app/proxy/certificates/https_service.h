@@ -24,7 +24,7 @@ class HttpsService {
   /// `served_hosts` are those with a route that either has tasks or is defined in the settings. `all_hosts` also has
   /// the idle hosts, whose routes have lost their tasks. All references must outlive this object.
   HttpsService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-               ProxyReloads& reloads, RoutedHosts served_hosts, RoutedHosts all_hosts);
+               LoaderDriver& reloads, RoutedHosts served_hosts, RoutedHosts all_hosts);
 
   void handle_requests(admin::ApiDispatcher& api);
   /// Call this after each iteration of the event loop.
@@ -61,7 +61,7 @@ class HttpsService {
   reactor::Loop& loop_;
   const config::Config& config_;
   const sidecar::Core& core_;
-  const ProxyReloads& reloads_;
+  const LoaderDriver& reloads_;
   RoutedHosts served_hosts_;
   RoutedHosts all_hosts_;
   std::set<std::string> hosts_;            // These were the certified hosts at the last look.

@@ -1,16 +1,16 @@
 #include "app/proxy/haproxy/haproxy_watch.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <csignal>
 #include <utility>
 #include <vector>
 
+#include "app/common/reload_signal.h"
 #include "app/haproxy/haproxy_program.h"
 #include "app/haproxy/marked_haproxy.h"
 #include "base/words.h"
 #include "haproxy/words.h"
-#include "proxy/closed_backends.h"
-#include "reactor/fs/directory.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 
@@ -19,6 +19,8 @@ namespace {
 
 // A question to HAProxy is repeated at this interval. A reload takes about as long, so more would gain little.
 constexpr Duration kWatchInterval = 100ms;
+// Most reloads have ended after this time, so the master need not be asked about them.
+constexpr Duration kUsualReloadTime = 300ms;
 // A sidecar that has just started connects to a running HAProxy well within this time.
 constexpr Duration kFirstContactMax = 2s;
 // A master that is loading its configuration may not answer, so the question is asked again after this time.
@@ -38,19 +40,41 @@ std::string_view text_between(std::string_view text, std::string_view prefix, ch
   return take_until(text, end);
 }
 
+/// `replies` are those to the commands of ask_worker().
+proxy::Loader::Process process_in(const std::vector<std::string>& replies) {
+  proxy::Loader::Process out{haproxy::number_or_zero(text_between(replies[0], "\nPid: ", '\n'))};
+  out.loaded.mark = proxy::Mark::parse(text_between(replies[1], "value=<", '>'));
+  for (std::string_view rest = replies[2]; !rest.empty();) {
+    const std::string_view name = take_until(rest, '\n');
+    if (!name.empty() && !name.starts_with('#')) out.loaded.backends.emplace(name);
+  }
+  for (std::size_t i = 3; i < replies.size(); ++i) {
+    for (const std::string& row : haproxy::split_list(replies[i], '\n')) {
+      // A row begins with be_id, be_name, srv_id, srv_name and srv_addr.
+      const std::vector<std::string> columns = haproxy::split_list(row, ' ');
+      const std::optional<IpAddress> address = columns.size() > 4 ? IpAddress::parse(columns[4]) : std::nullopt;
+      if (address && !address->is_unspecified()) out.addresses[columns[1] + "/" + columns[3]] = columns[4];
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
-HaproxyWatch::HaproxyWatch(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core)
+HaproxyWatch::HaproxyWatch(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
+                           OnProcess on_process)
     : loop_(loop),
       config_(config),
       log_(log),
       core_(core),
+      on_process_(std::move(on_process)),
       master_socket_{.text = master_socket_of(config), .name = master_socket_of(config), .place = {}},
       session_(loop),
       master_request_(
           loop, master_socket_,
           {.line = "show proc\n", .timeout = kMasterReplyMax, .reply_bytes_max = 1024, .is_complete = &has_master_row},
           [this](HaproxyRequest::Reply& reply) { on_master_reply(reply.text); }),
+      knock_(loop, config.haproxy.sockets[0], {.line = "quit\n", .timeout = kMasterReplyMax}, [](auto& /*reply*/) {}),
       timer_(loop, [] {}),
       look_at_(loop.now() + kFirstContactMax) {}
 
@@ -59,29 +83,38 @@ void HaproxyWatch::close() {
   timer_.stop();
 }
 
-void HaproxyWatch::poll() {
-  if (is_up()) {
+void HaproxyWatch::poll(const proxy::Lines& lines) {
+  if (core_.proxy_up(0)) {
     is_gone_ = false;
     look_at_ = {};
     workerless_since_ = kNever;
-    if (std::exchange(worker_, core_.session(0).info().pid) != worker_) {
-      master_ = reactor::parent_of(static_cast<pid_t>(worker_));
-      proven_master_ = master_ > 1 && reactor::same_program(master_, static_cast<pid_t>(worker_)) ? master_ : 0;
-      is_counting_ = false;
-    }
+    if (std::exchange(worker_, core_.session(0).info().pid) != worker_) find_master();
+    if (asked_worker_ != worker_ && !session_.is_busy()) ask_worker(lines);
     return;
   }
   if (is_gone_) return;
   if (loop_.now() >= look_at_) {
     look_at_ = loop_.now() + kWatchInterval;
-    if (master_ <= 1) master_ = master_without_socket(config_);
+    if (master_ <= 1) {
+      master_ = master_without_socket(config_);
+      is_master_proven_ = master_ > 1;
+    }
     is_gone_ = master_ <= 1 || !reactor::user_of(master_);
-    if (!is_gone_ && master_ == proven_master_) end_master_without_worker();
+    if (!is_gone_ && is_master_proven_) end_master_without_worker();
   }
   if (!is_gone_) return wake_at(look_at_);
   master_ = 0;
-  proven_master_ = 0;
-  worker_ = 0;
+  worker_ = asked_worker_ = 0;
+}
+
+void HaproxyWatch::find_master() {
+  const auto worker = static_cast<pid_t>(worker_);
+  const pid_t parent = reactor::parent_of(worker);
+  // After an upgrade of HAProxy and a failed reload, the master runs another file than its worker.
+  is_master_proven_ =
+      parent > 1 && (parent == master() || reactor::same_program(parent, worker) || is_reexecuted_master(parent));
+  master_ = parent;
+  is_watching_ = false;
 }
 
 void HaproxyWatch::end_master_without_worker() {
@@ -94,41 +127,49 @@ void HaproxyWatch::end_master_without_worker() {
   workerless_since_ = has_worker ? kNever : earlier(workerless_since_, loop_.now());
   if (has_worker || loop_.now() - workerless_since_ < kWorkerlessMax) return;
   log_.error("HAProxy's master hangs without a worker, so it is restarted", {{"pid", master_}});
-  static_cast<void>(reactor::signal_process(std::exchange(proven_master_, 0), SIGKILL));
+  is_master_proven_ = false;
+  static_cast<void>(reactor::signal_process(master_, SIGKILL));
 }
 
-bool HaproxyWatch::lacks_socket() const { return master_ > 1 && !reactor::owner_of(config_.haproxy.sockets[0].name); }
+bool HaproxyWatch::is_socket_dead() {
+  // Only a failed reload kills the socket of a process that the sidecar is connected to.
+  if (is_gone_ || (core_.proxy_up(0) && !is_watching_)) return false;
+  const Result<void> connected = knock_.try_start();
+  return !connected.ok() && connected.error().code == ECONNREFUSED && master_without_socket(config_) != 0;
+}
 
-const std::string* HaproxyWatch::loaded_mark() {
-  if (!is_up()) return nullptr;
-  if (marked_worker_ == core_.session(0).info().pid) return &mark_;
-  if (session_.is_busy()) return nullptr;
-  if (loop_.now() < ask_worker_at_) {
-    wake_at(ask_worker_at_);
-    return nullptr;
-  }
+void HaproxyWatch::ask_worker(const proxy::Lines& lines) {
+  if (loop_.now() < ask_worker_at_) return wake_at(ask_worker_at_);
   // During a reload, the old process may take the connection, so the answer has to say whose it is.
-  session_.run(config_.haproxy.sockets[0], {"show info", "get var " + std::string(proxy::kLinesVariable)},
-               [this](const CliSession::Replies& replies) {
-                 if (replies.ok()) {
-                   marked_worker_ = haproxy::number_or_zero(text_between(replies.value()[0], "\nPid: ", '\n'));
-                   mark_ = text_between(replies.value()[1], "value=<", '>');
-                 }
-                 if (marked_worker_ != worker_) ask_worker_at_ = loop_.now() + kWatchInterval;
-                 session_.close();
-               });
-  return nullptr;
+  std::vector<std::string> commands = {"show info", "get var " + std::string(proxy::kMarkVariable), "show backend"};
+  for (const std::string& backend : proxy::backends_with_servers(lines)) {
+    commands.push_back("show servers state " + backend);
+  }
+  session_.run(config_.haproxy.sockets[0], std::move(commands), [this](const CliSession::Replies& replies) {
+    proxy::Loader::Process process = replies.ok() ? process_in(replies.value()) : proxy::Loader::Process();
+    session_.close();
+    if (process.pid == 0 || process.pid != worker_) {
+      ask_worker_at_ = loop_.now() + kWatchInterval;
+      return;
+    }
+    asked_worker_ = worker_;
+    on_process_(std::move(process));
+  });
 }
 
 void HaproxyWatch::recount_failed_reloads() {
   failed_reloads_.reset();
-  has_new_failure_ = false;
-  is_counting_ = true;
   ask_master();
 }
 
+void HaproxyWatch::watch_reload() {
+  is_watching_ = true;
+  has_new_failure_ = false;
+  ask_master_at_ = loop_.now() + kUsualReloadTime;
+}
+
 bool HaproxyWatch::has_reload_failed() {
-  if (!is_counting_) return false;
+  if (!is_watching_) return false;
   if (loop_.now() >= ask_master_at_) ask_master();
   if (ask_master_at_ != kNever) wake_at(ask_master_at_);
   return std::exchange(has_new_failure_, false);

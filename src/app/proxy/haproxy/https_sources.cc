@@ -24,11 +24,6 @@ std::array<HttpsSource, 3> https_sources_of(const config::Config& config) {
        {"proxy.ca", "--proxy-ca", config.proxy.ca == config::Ca::kLocal}}};
 }
 
-std::string text_or_nothing(const std::string& path) {
-  const Result<std::string> text = reactor::read_file(path, kStateFileSizeMax);
-  return text.ok() ? text.value() : "";
-}
-
 }  // namespace
 
 Result<void> save_https_sources(const config::Config& config) {

@@ -1,26 +1,20 @@
 #include "app/proxy/haproxy/lost_files.h"
 
-#include <array>
 #include <utility>
 
 #include "app/haproxy/haproxy_program.h"
+#include "app/proxy/haproxy/proxy_files.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/stall_guard.h"
+#include "reactor/system.h"
 
 namespace shoal::app {
-namespace {
 
-std::array<std::string*, 5> haproxy_sockets_in(proxy::Files& files) {
-  return {&files.admin_socket, &files.hand_over_socket, &files.reroute_socket, &files.auth_socket,
-          &files.detour_socket};
-}
-
-}  // namespace
-
-LostFiles::LostFiles(const config::Config& config) : directory_(config.proxy.dir) {
-  proxy::Files files(directory_);
+LostFiles::LostFiles(const config::Config& config, Log& log)
+    : config_(config), log_(log), rng_(reactor::entropy_u64()) {
+  proxy::Files files(config.proxy.dir);
   watched_ = {{files.lock, true}, {master_socket_of(config)}, {files.password_socket}, {files.challenge_socket}};
-  for (const std::string* path : haproxy_sockets_in(files)) watched_.push_back({*path, path == &files.admin_socket});
+  for (const std::string* path : files.haproxy_sockets()) watched_.push_back({*path, path == &files.admin_socket});
 }
 
 std::string LostFiles::find() {
@@ -35,13 +29,22 @@ std::string LostFiles::find() {
   return lost;
 }
 
-void LostFiles::read_spelling(std::string_view text) {
-  has_double_slash_ = text.find("stats socket " + directory_ + "//") != std::string_view::npos;
-}
-
-void LostFiles::spell(proxy::Files& files) const {
-  if (!has_double_slash_) return;
-  for (std::string* path : haproxy_sockets_in(files)) path->insert(directory_.size(), "/");
+bool LostFiles::restore_directory(Instant now, bool is_socket_dead) {
+  if (now < retry_.not_before()) return false;
+  const std::string lost = is_socket_dead ? config_.haproxy.sockets[0].name : find();
+  if (lost.empty()) {
+    retry_.reset();
+    return false;
+  }
+  if (retry_.fail(now, lost, rng_)) {
+    log_.warn("a file of the proxy has been deleted, and is made again", {{"file", lost}});
+  }
+  // If this fails, so does the write of the template, which reports the cause.
+  const config::Proxy& settings = config_.proxy;
+  if (make_proxy_dir(config_).ok() && settings.https && settings.certificates.starts_with(settings.dir + "/")) {
+    static_cast<void>(reactor::make_directories(settings.certificates, kPrivateDirectory));
+  }
+  return true;
 }
 
 }  // namespace shoal::app

@@ -1,31 +1,24 @@
-// LostFiles notices that proxy.dir, its lock or one of the sockets in it has been deleted. Nothing else would notice in
-// time, because open connections and locks keep working without their files.
+// LostFiles notices that proxy.dir, its lock or one of the sockets in it has been deleted, or that a failed reload has
+// left a dead socket. Nothing else would notice in time, because open connections and locks keep working.
 #pragma once
 
 #include <string>
-#include <string_view>
 #include <vector>
 
+#include "base/log.h"
+#include "base/retry_state.h"
 #include "config/config.h"
-#include "proxy/proxy_config.h"
 
 namespace shoal::app {
 
 class LostFiles {
  public:
-  explicit LostFiles(const config::Config& config);
+  LostFiles(const config::Config& config, Log& log);
 
-  /// Returns the path of a file that is lost, or an empty string. A socket that only some configurations have is
-  /// reported once, and only if an earlier call has seen it.
-  [[nodiscard]] std::string find();
-
-  // At a reload, HAProxy takes over each socket that has the same path as before, even if its file is gone. To make it
-  // create the files again, the paths alternate between two spellings: DIR/NAME and DIR//NAME.
-  /// Takes the spelling from the template that HAProxy has loaded.
-  void read_spelling(std::string_view text);
-  void change_spelling() { has_double_slash_ = !has_double_slash_; }
-  /// Applies the spelling to the paths of the sockets on which HAProxy listens.
-  void spell(proxy::Files& files) const;
+  /// Returns true if a file is lost, after making the directories again. The files are left to their owners. A loss
+  /// that lasts is reported less and less often. `is_socket_dead` says that HAProxy serves, but refuses its socket.
+  [[nodiscard]] bool restore_directory(Instant now, bool is_socket_dead);
+  void reset_backoff() { retry_.reset(); }
 
  private:
   struct Watched {
@@ -34,9 +27,15 @@ class LostFiles {
     bool was_seen = false;
   };
 
-  const std::string directory_;
+  /// Returns the path of a file that is lost, or an empty string. A socket that only some configurations have is
+  /// reported once, and only if an earlier call has seen it.
+  [[nodiscard]] std::string find();
+
+  const config::Config& config_;
+  Log& log_;
+  Rng rng_;
   std::vector<Watched> watched_;
-  bool has_double_slash_ = false;
+  RetryState retry_;
 };
 
 }  // namespace shoal::app

@@ -146,18 +146,20 @@ std::string forgotten_listener(const config::Loaded& loaded) {
   return {};
 }
 
-bool park_if_safe(const config::Config& config, const proxy::Inputs& inputs, const proxy::Listener& listener,
-                  proxy::Lines& lines) {
-  const std::uint16_t port = listener.address.port;
+proxy::Verdict judge_ports(const config::Config& config, const proxy::Inputs& inputs, const proxy::Lines& lines,
+                           pid_t master) {
+  const PortFaults ports = check_ports(config, lines, master);
+  proxy::Verdict out{.fault = ports.of_lines, .may_pass = !ports.of_lines.empty()};
+  if (!ports.listener) return out;
+  out.part = std::string(proxy::kAddressPart).append(to_text(ports.listener->address).view());
+  const std::uint16_t port = ports.listener->address.port;
   const auto has_port = [port](const config::EtcdEndpoint& endpoint) { return endpoint.port == port; };
+  const bool may_get_requests = std::any_of(config.etcd.endpoints.begin(), config.etcd.endpoints.end(), has_port) ||
+                                has_unresolved_line(lines) ||
+                                proxy::may_connect_to(configuration_of(config, inputs, lines), port);
   proxy::Lines parked = lines;
-  if (std::any_of(config.etcd.endpoints.begin(), config.etcd.endpoints.end(), has_port) || has_unresolved_line(lines) ||
-      proxy::may_connect_to(configuration_of(config, inputs, lines), port) ||
-      !proxy::park_listener(parked, listener, config.proxy.dir)) {
-    return false;
-  }
-  lines = std::move(parked);
-  return true;
+  if (!may_get_requests && proxy::park_listener(parked, *ports.listener, config.proxy.dir)) out.parked = parked;
+  return out;
 }
 
 }  // namespace shoal::app

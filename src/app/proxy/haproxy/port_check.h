@@ -9,7 +9,7 @@
 
 #include "config/load.h"
 #include "proxy/listeners.h"
-#include "proxy/proxy_config.h"
+#include "proxy/loader/lines_choice.h"
 
 namespace shoal::app {
 
@@ -28,9 +28,9 @@ struct PortFaults {
 /// Returns the flag and the address, such as "--proxy-http 8080", of a listener that the last proxy in proxy.dir had,
 /// and that would move because its setting is not given. Returns an empty string if there is none.
 [[nodiscard]] std::string forgotten_listener(const config::Loaded& loaded);
-/// Takes the listener's address out of service in `lines` (proxy::park_listener()). Returns false and changes nothing
+/// Judges the ports of the lines as check_ports() does. An address is not offered for parking (proxy::park_listener())
 /// if a line or a setting could send requests to its port, because they would reach the program that has the port.
-[[nodiscard]] bool park_if_safe(const config::Config& config, const proxy::Inputs& inputs,
-                                const proxy::Listener& listener, proxy::Lines& lines);
+[[nodiscard]] proxy::Verdict judge_ports(const config::Config& config, const proxy::Inputs& inputs,
+                                         const proxy::Lines& lines, pid_t master);
 
 }  // namespace shoal::app

@@ -9,10 +9,12 @@
 #include "app/common/token_permits.h"
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/certificates/ticket_keys.h"
+#include "app/proxy/haproxy/https_sources.h"
 #include "base/hash.h"
 #include "base/words.h"
 #include "certificates/certificate_list.h"
 #include "proxy/route_rules.h"
+#include "reactor/descriptor_limit.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/mounts.h"
@@ -29,12 +31,24 @@ std::optional<std::string> socket_off_remote_mount(const std::string& dir, const
   return path_in_memory(dir, suffix);
 }
 
-std::string kernel_text(const std::string& path) {
-  const Result<std::string> text = reactor::read_file(path, kStateFileSizeMax);
-  return text.ok() ? text.value() : "";
+/// Returns an empty string if the file cannot be read, or if a power cut has damaged it.
+std::string whole_lines_of(const std::string& path) {
+  const std::string text = text_or_nothing(path);
+  return text.ends_with('\n') && text.find('\0') == std::string::npos ? text : "";
+}
+
+Result<void> update_closed_mark(const proxy::Files& files, const config::Gossip& gossip) {
+  if (is_closed_to_strangers(gossip)) return update_file(files.closed_mark, "", kPublicFile);
+  reactor::remove_file(files.closed_mark);
+  return {};
 }
 
 }  // namespace
+
+std::string text_or_nothing(const std::string& path) {
+  const Result<std::string> text = reactor::read_file(path, kStateFileSizeMax);
+  return text.ok() ? text.value() : "";
+}
 
 Result<void> update_file(const std::string& path, std::string_view text, mode_t mode) {
   const Result<std::string> present = reactor::read_file(path, text.size());
@@ -56,12 +70,6 @@ Result<void> make_proxy_dir(const config::Config& config) {
 
 bool is_closed_to_strangers(const config::Gossip& gossip) {
   return !gossip.enabled || gossip.has_key() || (gossip.bind.addr.is_loopback() && !gossip.is_loopback_by_default);
-}
-
-Result<void> update_closed_mark(const proxy::Files& files, const config::Gossip& gossip) {
-  if (is_closed_to_strangers(gossip)) return update_file(files.closed_mark, "", kPublicFile);
-  reactor::remove_file(files.closed_mark);
-  return {};
 }
 
 Result<void> save_scripts(const proxy::Files& files) {
@@ -122,8 +130,9 @@ proxy::ConfigOptions config_options(const config::Config& config, const proxy::I
           .ordered = proxy::OrderedHosts::of(config),
           .expects_proxy_protocol = settings.expects_proxy_protocol,
           .inputs = inputs,
-          .memory_bytes = settings.memory_limit ? *settings.memory_limit : proxy::default_budget_bytes(kernel_text),
-          .processors = reactor::processor_count()};
+          .memory_bytes = settings.memory_limit ? *settings.memory_limit : proxy::default_budget_bytes(text_or_nothing),
+          .processors = reactor::processor_count(),
+          .open_files = reactor::hard_descriptor_limit()};
 }
 
 route::Router::Rules router_rules(const config::Config& config) {
@@ -146,9 +155,7 @@ proxy::Backends wanted_backends(const config::Config& config, const proxy::Lines
   for (const auto& [name, scheme] : config.proxy.auth) {
     if (scheme.server && !scheme.server->backend.empty()) backends.insert(scheme.server->backend);
   }
-  for (const auto& [place, text] : lines) {
-    if (place.starts_with(proxy::kOneBackend)) backends.insert(place.substr(proxy::kOneBackend.size()));
-  }
+  backends.merge(proxy::backends_named_in(lines));
   std::erase_if(backends, [](const std::string& name) { return name.starts_with(route::kReservedPrefix); });
   return backends;
 }
@@ -177,26 +184,52 @@ std::optional<proxy::Lines> last_good_lines(const proxy::Files& files) {
   return text.ok() ? proxy::lines_from_json(text.value()) : std::nullopt;
 }
 
-std::optional<FailedLines> failed_lines(const proxy::Files& files) {
-  const Result<std::string> text = reactor::read_file(files.failed_lines, kStateFileSizeMax);
-  if (!text.ok() || !text.value().ends_with('\n') || text.value().find('\0') != std::string::npos) return std::nullopt;
-  std::string_view rest = text.value();
-  const FailedLines failed{std::string(take_until(rest, '\n')), std::string(take_until(rest, '\n'))};
-  return failed.reason.empty() ? std::nullopt : std::optional(failed);
+proxy::LinesRecord saved_record(const proxy::Files& files) {
+  proxy::LinesRecord record{last_good_lines(files)};
+  const std::string served = whole_lines_of(files.served_backends);
+  for (std::string_view rest = served; !rest.empty();) record.served.emplace(take_until(rest, '\n'));
+  const std::string failed = whole_lines_of(files.failed_lines);
+  std::string_view rest = failed;
+  const std::string_view mark = take_until(rest, '\n');
+  if (record.good && !rest.empty()) record.failed = {std::string(mark), std::string(take_until(rest, '\n'))};
+  return record;
 }
 
-Result<void> save_lines(const proxy::Files& files, const std::optional<proxy::Lines>& good,
-                        const std::optional<FailedLines>& failed) {
+Result<void> save_record(const proxy::Files& files, const proxy::LinesRecord& record) {
+  const auto& [good, served, failed] = record;
   if (!failed) reactor::remove_file(files.failed_lines);
-  Result<void> saved = good ? update_file(files.good_lines, proxy::to_json(*good), kPrivateFile) : Result<void>();
+  if (!good) return {};
+  Result<void> saved = update_file(files.good_lines, proxy::to_json(*good), kPrivateFile);
   if (!saved.ok() && last_good_lines(files).value_or(*good) != *good) {
     // The older lines may lack a `deny` that has served, so no start may fall back to them. Their room may be enough.
     reactor::remove_file(files.good_lines);
     saved = update_file(files.good_lines, proxy::to_json(*good), kPrivateFile);
   }
-  if (saved.ok() && failed)
-    saved = update_file(files.failed_lines, failed->mark + "\n" + failed->reason + "\n", kPrivateFile);
-  return saved;
+  // A backend must not be listed before the lines with which it has served are saved.
+  std::string list;
+  for (const std::string& backend : served) list.append(backend).append("\n");
+  if (saved.ok()) saved = update_file(files.served_backends, list, kPrivateFile);
+  if (!saved.ok() || !failed) return saved;
+  return update_file(files.failed_lines, failed->mark + "\n" + failed->reason + "\n", kPrivateFile);
+}
+
+proxy::Configuration saved_configuration(const proxy::Files& files) {
+  return proxy::Configuration::of_file(whole_lines_of(files.config));
+}
+
+Result<void> save_template(const config::Config& config, proxy::ConfigOptions options, const proxy::Lines& lines,
+                           const proxy::Configuration& target) {
+  const proxy::Files files(config.proxy.dir);
+  options.mark = target.mark.text();
+  for (std::string* const path : options.files.haproxy_sockets()) {
+    if (target.mark.has_double_slash) path->insert(config.proxy.dir.size(), "/");
+  }
+  Result<void> saved = save_side_files(options);
+  if (saved.ok()) {
+    saved = update_file(files.config_template, proxy::config_template(options, lines, target.backends), kPrivateFile);
+  }
+  if (saved.ok()) saved = update_closed_mark(files, config.gossip);
+  return saved.ok() ? save_https_sources(config) : saved;
 }
 
 }  // namespace shoal::app

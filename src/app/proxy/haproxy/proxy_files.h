@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "config/config.h"
-#include "proxy/proxy_config.h"
+#include "proxy/loader/loader.h"
 #include "route/route_map.h"
 #include "route/router.h"
 
@@ -22,6 +22,8 @@ inline constexpr mode_t kPrivateDirectory = 0700;
 inline constexpr mode_t kPublicFile = 0644;
 inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 
+/// Returns an empty string if the file cannot be read.
+[[nodiscard]] std::string text_or_nothing(const std::string& path);
 /// Replaces the file atomically, unless its content already equals `text`.
 [[nodiscard]] Result<void> update_file(const std::string& path, std::string_view text, mode_t mode);
 /// Returns a path in this user's private directory in /dev/shm, whose name is derived from the path `owner`. Returns
@@ -30,8 +32,6 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 /// Creates proxy.dir with its parents, and the directory for the copies of certificates.
 [[nodiscard]] Result<void> make_proxy_dir(const config::Config& config);
 [[nodiscard]] bool is_closed_to_strangers(const config::Gossip& gossip);
-/// Creates or removes files.closed_mark.
-[[nodiscard]] Result<void> update_closed_mark(const proxy::Files& files, const config::Gossip& gossip);
 /// Writes the Lua scripts that haproxy.cfg loads.
 [[nodiscard]] Result<void> save_scripts(const proxy::Files& files);
 /// Writes the other files that the template for these options refers to, such as error pages.
@@ -63,16 +63,12 @@ void warn_of_damaged_routes(Log& log, const config::Config& config, std::size_t 
 /// Returns the last value of proxy.lines (the user's custom HAProxy lines) with which HAProxy has served, or nullopt if
 /// no saved value can be read. A saved value may have passed only `haproxy -c`, and never have served.
 [[nodiscard]] std::optional<proxy::Lines> last_good_lines(const proxy::Files& files);
-
-/// Describes a value of proxy.lines that has passed every check, and with which HAProxy has then failed.
-struct FailedLines {
-  std::string mark;  // See proxy::lines_mark().
-  std::string reason;
-};
-inline constexpr std::string_view kExitsWithLines = "HAProxy exits when it starts with them; its log lines say why";
-[[nodiscard]] std::optional<FailedLines> failed_lines(const proxy::Files& files);
-/// Saves the last good lines unless `good` is nullopt, and saves or removes the record of failed lines.
-[[nodiscard]] Result<void> save_lines(const proxy::Files& files, const std::optional<proxy::Lines>& good,
-                                      const std::optional<FailedLines>& failed);
+[[nodiscard]] proxy::LinesRecord saved_record(const proxy::Files& files);
+[[nodiscard]] Result<void> save_record(const proxy::Files& files, const proxy::LinesRecord& record);
+/// Returns what haproxy.cfg says about itself.
+[[nodiscard]] proxy::Configuration saved_configuration(const proxy::Files& files);
+/// Writes the template for `target`, the side files that it names, and the records that --replace reads.
+[[nodiscard]] Result<void> save_template(const config::Config& config, proxy::ConfigOptions options,
+                                         const proxy::Lines& lines, const proxy::Configuration& target);
 
 }  // namespace shoal::app

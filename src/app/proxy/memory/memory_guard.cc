@@ -44,7 +44,7 @@ std::uint64_t info_number(std::string_view info, const std::string& name) {
 }  // namespace
 
 MemoryGuard::MemoryGuard(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-                         const ProxyReloads& reloads)
+                         const LoaderDriver& reloads)
     : loop_(loop),
       config_(config),
       log_(log),
@@ -58,7 +58,9 @@ void MemoryGuard::poll() {
   const auto pid = static_cast<pid_t>(core_.session(0).info().pid);
   if (pid == processes_.current().pid || !core_.proxy_up(0)) return;
   // Each change of the budget comes with a reload, and so with a new process.
-  budget_ = proxy::memory_budget(config_options(config_, reloads_.inputs()), reloads_.lines());
+  const proxy::ConfigOptions options = config_options(config_, reloads_.inputs());
+  budget_ = proxy::memory_budget(options, reloads_.lines());
+  connections_ = proxy::connection_limits(options, reloads_.lines());
   processes_.find(pid);
   session_.close();
   steered_ = {};
@@ -180,7 +182,8 @@ void MemoryGuard::on_info(const std::vector<std::string>& replies) {
 }
 
 void MemoryGuard::check_connections(std::uint64_t limit) {
-  steered_.is_at_maxconn = !steered_.holds_connections && steered_.connections >= limit;
+  const std::uint64_t clients_max = connections_.clients == 0 ? limit : std::min(limit, connections_.clients);
+  steered_.is_at_maxconn = !steered_.holds_connections && steered_.connections >= clients_max;
   if (!steered_.is_at_maxconn) return;
   constexpr std::string_view kFix = "raise the limit on open files, or `maxconn` if proxy.lines sets it";
   if (record("maxconn", {.about = "maxconn",

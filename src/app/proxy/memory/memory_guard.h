@@ -14,7 +14,7 @@
 #include "admin/exposition.h"
 #include "admin/findings.h"
 #include "app/proxy/haproxy/cli_session.h"
-#include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/haproxy/loader_driver.h"
 #include "app/proxy/memory/proxy_processes.h"
 #include "proxy/memory/admission.h"
 
@@ -24,7 +24,7 @@ class MemoryGuard {
  public:
   /// All references must outlive this object.
   MemoryGuard(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-              const ProxyReloads& reloads);
+              const LoaderDriver& reloads);
 
   /// Call this after each iteration of the event loop.
   void poll();
@@ -88,11 +88,12 @@ class MemoryGuard {
   const config::Config& config_;
   Log& log_;
   const sidecar::Core& core_;
-  const ProxyReloads& reloads_;
+  const LoaderDriver& reloads_;
   CliSession session_;
   reactor::Timer timer_;
   ProxyProcesses processes_;
   proxy::MemoryBudget budget_;
+  proxy::ConnectionLimits connections_;
   Steered steered_;
   std::uint64_t last_used_bytes_ = 0;
   Instant trimmed_at_{};

@@ -67,7 +67,7 @@ class RouteService::Snapshot final : public Publication {
 };
 
 RouteService::RouteService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-                           route::Router& router, ProxyReloads* reloads, TellCore tell_core)
+                           route::Router& router, LoaderDriver* reloads, TellCore tell_core)
     : loop_(loop),
       config_(config),
       log_(log),
@@ -88,7 +88,7 @@ RouteService::RouteService(reactor::Loop& loop, const config::Config& config, Lo
       started_ms_(reactor::wall_clock_ms()) {
   publisher_.invalidate();
   // If the route map has been deleted, poll() must write it again. This value makes it treat the routes as changed.
-  if (reloads_ != nullptr) reloads_->on_lost_lists([this] { seen_changes_ = UINT64_MAX; });
+  if (reloads_ != nullptr) reloads_->on_lost_files([this] { seen_changes_ = UINT64_MAX; });
 }
 
 void RouteService::on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration,
@@ -142,7 +142,8 @@ void RouteService::amend(admin::BackendShares& shares) const {
 void RouteService::amend(const sidecar::TaskRecord& record, announce::Standing& standing) const {
   std::optional<status::BackendReload> reload;
   if (reloads_ != nullptr) {
-    reload = {reloads_->is_loading(), reloads_->wants(record.announcement->pool.view()), reloads_->fault()};
+    const proxy::Loader& loader = reloads_->loader();
+    reload = {loader.is_loading(), loader.target().backends.contains(record.announcement->pool.view()), loader.fault()};
   }
   report().amend(record, reload, standing);
 }

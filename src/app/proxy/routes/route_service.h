@@ -11,7 +11,7 @@
 
 #include "admin/route_list.h"
 #include "admin/sidecar_report.h"
-#include "app/proxy/haproxy/proxy_reloads.h"
+#include "app/proxy/haproxy/loader_driver.h"
 #include "app/proxy/haproxy/publisher.h"
 #include "app/proxy/routes/mixed_backend_watch.h"
 #include "route/router.h"
@@ -31,7 +31,7 @@ class RouteService final : public sidecar::RouteJudge {
 
   /// `reloads` is null except in `shoal proxy`. Arguments passed by reference or pointer must outlive this object.
   RouteService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
-               route::Router& router, ProxyReloads* reloads, TellCore tell_core);
+               route::Router& router, LoaderDriver* reloads, TellCore tell_core);
 
   /// Stores the routes that a task declares in its announcement or etcd key. Call this before passing that announcement
   /// or key to sidecar::Core.
@@ -89,7 +89,7 @@ class RouteService final : public sidecar::RouteJudge {
   Log& log_;
   const sidecar::Core& core_;
   route::Router& router_;
-  ProxyReloads* const reloads_;
+  LoaderDriver* const reloads_;
   TellCore tell_core_;
   status::DeclaredRoutes declared_;
   status::RouteAdmission admission_;

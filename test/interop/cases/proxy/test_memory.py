@@ -179,6 +179,23 @@ def test_doctor_reports_that_haproxy_is_at_its_limit_of_connections(scene):
 
 
 @test(seconds=120)
+def test_clients_leave_the_proxy_connections_for_its_own_sockets(scene):
+    proxy = Proxy(scene, start=False)
+    proxy.inside = ["prlimit", "--nofile=1024:1024"]
+    serving_task(scene, proxy.start(), "web", CROWDED, route_option=["compress=true", "max_body=1M"])
+    start = f"HTTP/1.1\r\nHost: {CROWDED}\r\nConnection: close\r\n"
+    for request in (f"GET / {start}Accept-Encoding: gzip\r\n\r\n",
+                    f"POST / {start}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n"):
+        with Crowd(proxy.http_port, CROWDED) as crowd:
+            clients = [crowd.connect() for _ in range(600)]
+            for client in clients:
+                client.sendall(request.encode())
+            for client in clients:
+                with client:
+                    check(client.recv(12).endswith(b"200"), "a request has failed")
+
+
+@test(seconds=120)
 def test_memory_stalled_downloads_leave_room_for_another_service(scene):
     check_stalled_downloads(Site(scene, 256), 1000)
 
