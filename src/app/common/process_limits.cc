@@ -33,7 +33,7 @@ void exit_out_of_memory() {
                   static_cast<unsigned long long>(limit >> 20));
   }
   std::fprintf(stderr,
-               "shoal: out of memory. shoal reserves about 75 MiB of address space, and 32 MiB more for each 1,000 of "
+               "shoal: out of memory. shoal reserves about 80 MiB of address space, and 32 MiB more for each 1,000 of "
                "gossip.members_max; little of it becomes resident. Lower gossip.members_max, or %s\n",
                fix);
   std::_Exit(kExitSystemLimit);

@@ -32,8 +32,8 @@ def test_too_little_address_space_is_named_with_the_setting_that_helps(scene):
                 status = start_under(f"--{option}={mib * MIB}", shoal).wait(10)
                 check(status == 71 and shoal.log.find(rf"Lower gossip\.members_max.*{named}.* {mib} MiB"),
                       f"{shoal.name} ended with {status}")
-    # According to the figures in the error message, 5650 members only just fit into 256 MiB.
-    check_serves_under(scene, f"--as={256 * MIB}", {"gossip": {"members_max": 5650}})
+    # According to the figures in the error message, 5500 members only just fit into 256 MiB.
+    check_serves_under(scene, f"--as={256 * MIB}", {"gossip": {"members_max": 5500}})
 
 
 @test(seconds=60)
