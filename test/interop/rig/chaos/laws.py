@@ -468,7 +468,16 @@ def not_aborted(route, request):
                    not route.paused(BLIND, start, request.ended) and
                    not route.last_shortage(start + SILENCE, since + ABORTED))
     is_late = request.ended > route.after(since, request.work + SERVER_TIMEOUT + RETRIES * CONNECT_TIMEOUT)
+    if could_abort and not is_late and any(was_replaced_at_once(route, fault) for fault in faults):
+        return Limit.ADDRESS_BLOCKED
     return None if could_abort or is_late else Limit.NOT_ABORTED
+
+
+def was_replaced_at_once(route, fault):
+    """Returns true if a new task had the address of the broken one before the sidecar would have aborted requests."""
+    address = route.lives[fault.task].address
+    return any(life.address == address and fault.start < life.start < fault.in_force + ABORTED
+               for life in route.lives.values())
 
 
 # --- Law: No request is aborted when a task stops or replaces its worker (the fault "renew").

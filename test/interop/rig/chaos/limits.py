@@ -76,6 +76,7 @@ class Limit(enum.Enum):
                    "can get a new owner before the sidecar has seen a failed connection or check")
     KEY_OUTLIVES_TASK = (f"{REUSE}#the-old-task-cannot-be-asked-for-a-proof",
                          "until the agent is declared failed, or the key is gone")
+    ADDRESS_BLOCKED = f"{REUSE}#a-new-task-on-a-fixed-port", "is retried only when the socket opens"
     SHARED_SERVER = f"{REUSE}#two-keys-in-etcd-with-one-address", "Keys of one backend at one address share a server"
     DRAINED_IN_OLD_PROCESS = "reference/reloads.md#old-processes", "A later request may still go to a drained task"
 
