@@ -54,7 +54,7 @@ def test_explain_finds_the_route_that_haproxy_takes(scene):
     proxy.wait_status("late", "alive", 20)
     routed_task(scene, proxy, "dud", "dud.example.com",
                 more={"worker": {"command": ["false"]}}, start=False).start(False)
-    proxy.wait_status("dud", "left", 20)
+    proxy.wait_status("dud", "left", 45)  # If gossip misses the proxy, nobody confirms its suspicion, which takes 25 s.
     served = [APP, f"HTTP://me:secret@{APP.upper()}.:81/api/x?y=/z#top", f"{APP}/apix", f"{APP}/API", f"{APP}?/api",
               f"{APP}//api", f"{APP}/%61pi", f"{APP}/api/{'x' * 2000}", "a.wild.example.com/ä", "only.example.com/v1/"]
     check_verdicts(proxy, {
