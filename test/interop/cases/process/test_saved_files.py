@@ -3,6 +3,7 @@ that it names the file and the cause if the text is in any other form."""
 import os
 import pathlib
 import re
+import signal
 
 from rig import POOL, Log, Say, check, http_get, test, wait_until
 from rig.cli.commands import said
@@ -77,7 +78,8 @@ def test_a_snapshot_and_a_last_pool_that_were_saved_anew_lose_nothing(scene):
     proxy.start()
     for path in files:
         proxy.log.wait_for(f"{path} is not UTF-8", 10, mark)
-    proxy.stop(20)
+    proxy.signal(signal.SIGQUIT)  # After SIGTERM, it would serve on for as long as HAProxy runs.
+    proxy.wait(20)
     check((snapshot.read_bytes(), pathlib.Path(f"{pool}.damaged").read_bytes()) == before, "a file is lost")
 
 

@@ -56,7 +56,8 @@ def check_quiet_life(server, starts_with_task):
         program.stop(40)
     for name, log in server.logs.items():
         noise = [line for line in log.text().splitlines() if re.search(NOISE, line.replace(server.scene.dir, ""))]
-        check(not noise, f"{name} logs {noise}")
+        # A task is refused once if it announces itself in the milliseconds before the sidecar has reached HAProxy.
+        check(all("not connected yet" in line for line in noise), f"{name} logs {noise}")
         check(log.find("task gets requests" if name == "proxy" else "the proxy sends requests"), f"{name} is mute")
 
 
