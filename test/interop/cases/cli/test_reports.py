@@ -15,7 +15,7 @@ from rig.etcd_members import EtcdSidecar, Place
 from rig.gossip.peer import Peer
 
 UNSAFE = re.compile("[\x00-\x09\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]")
-ODD = "grüß-日本-\u202e\x9b2J\u2066\u2028"
+ODD = "grüß-日本-\u202e\x9b2J\u2066\u2028z"
 
 
 def told(shoal, *words):
