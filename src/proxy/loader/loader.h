@@ -157,8 +157,8 @@ class Loader {
   // What HAProxy has.
   Observed observed_;
   Instant gone_since_ = kNever;
-  bool is_down_ = false;  // HAProxy has been gone for kRestartTime.
   std::optional<Process> process_;
+  bool is_down_ = false;           // HAProxy has been gone for kRestartTime.
   bool has_double_slash_ = false;  // This is the best guess at the serving process's spelling.
   bool lacks_sockets_ = false;
   std::optional<Reload> reload_;  // This is the latest reload, until a new process answers.
@@ -178,12 +178,12 @@ class Loader {
   Lines checking_;
   std::optional<Failure> failure_;
   Instant failed_at_{};
-  std::uint32_t failures_ = 0;
   RetryState review_retry_;
   RetryState save_retry_;
   std::string save_fault_;
   Instant review_at_ = kNever;
   Instant write_at_ = Instant::min();
+  std::uint32_t failures_ = 0;
   Step step_ = Step::kNone;
   bool is_step_outdated_ = false;  // A SIGHUP has overtaken the running step.
 

@@ -5,6 +5,7 @@
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "reactor/fs/directory.h"
+#include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/system.h"
 
