@@ -35,7 +35,7 @@ namespace shoal::app {
 namespace {
 
 constexpr std::size_t kUnitFilesMax = 65'536;
-// The command itself waits up to 3 s for other proxies.
+// This limits a run of `shoal token revoke`, which itself waits up to 3 s for other proxies.
 constexpr Duration kRevokeCommandWait = 10s;
 constexpr Duration kRevokeRetryAfter = 50ms;
 constexpr Duration kControlSocketWait = 10s;
@@ -373,7 +373,8 @@ Result<void> issue(const UnitStep& step, const TaskUnit& task, const trust::Unit
   const Result<std::string> blank = trust::make_token("no secret", grants.next, {});
   if (!blank.ok()) return blank.error();
   const std::uint16_t port = task.proxy_port();
-  // In the other order, the step of another unit could take the new token for a former one.
+  // Save the unit's tokens before the record of their issue. Another unit's start revokes each recorded token that its
+  // unit does not have.
   if (Result<void> saved = save_tokens(step.unit, std::to_string(port), held.value(), next.value()); !saved.ok()) {
     return saved;
   }

@@ -280,7 +280,8 @@ Loader::Step Loader::decide(Instant now) {
 }
 
 Loader::Step Loader::decide_on_target(Instant now) {
-  // Backends that were added during the write wait for the next reload, so that a burst cannot starve the first.
+  // Reload with the written file even if more backends have been added since. They get the next reload. Otherwise a
+  // steady stream of new backends would keep us writing, and none of them would be loaded.
   const bool is_ready = is_due_ && is_file_fresh_ && file_ && file_->mark == target_.mark &&
                         (lacks_sockets_ || is_requested() || (process_ && !process_->loaded.covers(*file_)));
   if (is_ready) {

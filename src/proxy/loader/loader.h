@@ -25,7 +25,7 @@ namespace shoal::proxy {
 
 class Loader {
  public:
-  /// A reload has failed if no new process responds within this time, which is ten times what 10,000 servers take.
+  /// A reload has failed if no new process responds within this time. A reload with 10,000 servers takes 2 s.
   static constexpr Duration kReloadTimeout = 20s;
   /// The parent process restarts a HAProxy that has exited at once. If it is gone for longer, it lacks something.
   static constexpr Duration kRestartTime = 500ms;
@@ -137,7 +137,7 @@ class Loader {
   void forget_verdicts();
   [[nodiscard]] Step decide(Instant now);
   [[nodiscard]] Step decide_on_target(Instant now);
-  /// Returns true if `when` has come. Otherwise next_deadline() will be no later than that.
+  /// Returns true if `now` has reached `when`. If not, it makes next_deadline() return `when` at the latest.
   [[nodiscard]] bool has_come(Instant now, Instant when);
   [[nodiscard]] Instant retry_at() const;
   [[nodiscard]] bool is_requested() const;
@@ -187,7 +187,7 @@ class Loader {
   Step step_ = Step::kNone;
   bool is_step_outdated_ = false;  // A SIGHUP has overtaken the running step.
 
-  // What derive() computes from the above.
+  // derive() computes the members below from those above.
   LinesChoice choice_;
   LinesChoice usable_;
   Configuration target_;

@@ -94,7 +94,7 @@ ConnectionLimits ConnectionLimits::within(std::uint64_t maxconn) {
 }
 
 ConnectionLimits ConnectionLimits::for_open_files(std::uint64_t open_files) {
-  // Each connection of a client may need one to a server.
+  // HAProxy reckons with two open files for each client: its connection, and one to a server.
   return within((std::clamp(open_files, kOtherOpenFiles, kOpenFilesMax) - kOtherOpenFiles) / 2);
 }
 

@@ -132,7 +132,7 @@ void HaproxyWatch::end_master_without_worker() {
 }
 
 bool HaproxyWatch::is_socket_dead() {
-  // Only a failed reload kills the socket of a process that the sidecar is connected to.
+  // While the sidecar is connected, the socket can be dead only after a failed reload, so we test it only then.
   if (is_gone_ || (core_.proxy_up(0) && !is_watching_)) return false;
   const Result<void> connected = knock_.try_start();
   return !connected.ok() && connected.error().code == ECONNREFUSED && master_without_socket(config_) != 0;

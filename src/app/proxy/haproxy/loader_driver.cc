@@ -8,7 +8,6 @@
 
 #include "app/common/render_reply.h"
 #include "app/proxy/certificates/certificate_store.h"
-#include "app/proxy/haproxy/https_sources.h"
 #include "app/proxy/haproxy/port_check.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "haproxy/config/config_template.h"
@@ -225,7 +224,7 @@ void LoaderDriver::restore_files() {
   for (const auto& restore : restorers_) restore();
 }
 
-/// Takes a file into use that was missing or wrong, without waiting for SIGHUP.
+/// Reads the users and error pages again, so that a file that was missing or wrong applies without a SIGHUP.
 void LoaderDriver::reread_inputs() {
   const reactor::StallCheck stalls;
   ReadInputs read = read_proxy_inputs(config_.proxy);
