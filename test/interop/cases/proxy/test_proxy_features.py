@@ -3,6 +3,7 @@ across the HAProxy reload that each new service causes."""
 import collections
 import pathlib
 import select
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -150,9 +151,10 @@ def test_the_floor_keeps_a_routes_tasks_and_its_owner_while_gossip_is_cut(scene)
     load = RoutedLoad([proxy.client], {APP: "owner"})
     # The route must keep its tasks while the sidecar cannot read HAProxy's servers. That happens for a moment during
     # any reload. Hiding the runtime socket makes it last long enough to test.
-    with proxy.socket_hidden():
-        # A file in the socket's place keeps the proxy from making the socket again.
-        open(f"{proxy.dir}/admin.sock", "x", encoding="ascii").close()
+    with proxy.socket_hidden(), socket.socket(socket.AF_UNIX) as mute:
+        # The proxy would make a missing or dead socket again, but not one that has a listener.
+        mute.bind(f"{proxy.dir}/admin.sock")
+        mute.listen(64)
         wait_until(lambda: proxy.server_row(bystander)["state"] != "serving", 10, "the sidecar to lose the socket")
         cut(f"meta l4proto {{ tcp, udp }} th dport {gossip_port}")
         for owner in owners:
