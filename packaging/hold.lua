@@ -88,7 +88,7 @@ local function is_crowded(txn)
     is_process_crowded, asked_ms = info.CurrConns > CROWDED * info.Maxconn, now_ms()
   end
   local frontend_limit = tonumber(txn:get_var("proc.shoal_maxconn") or 0) or 0
-  return is_process_crowded or (frontend_limit > 0 and txn.f:fe_conn() > CROWDED * frontend_limit)
+  return is_process_crowded or (frontend_limit > 0 and txn.f:fe_conn(txn.f:fe_name()) > CROWDED * frontend_limit)
 end
 
 local function to_hex(character) return string.format("%02x", character:byte()) end
