@@ -30,10 +30,16 @@ std::vector<std::string_view> written_words(std::string_view line) {
   return words;
 }
 
+Backends own_backend_sections(const Lines& lines) {
+  Backends out = own_sections(lines, "backend");
+  out.merge(own_sections(lines, "listen"));
+  return out;
+}
+
 /// Replaces each line of the backend, apart from the header of its section, with the result of `change`.
 template <typename Change>
 void change_lines_of(Lines& lines, std::string_view name, const Change& change) {
-  const bool is_section = own_sections(lines, "backend").contains(name);
+  const bool is_section = own_backend_sections(lines).contains(name);
   const auto place = lines.find(is_section ? "sections" : std::string(kOneBackend).append(name));
   if (place == lines.end()) return;
   std::string out;
@@ -91,8 +97,7 @@ std::string unless_allowed(const std::vector<std::string_view>& words) {
 }  // namespace
 
 Backends backends_with_lines(const Lines& lines) {
-  Backends out = own_sections(lines, "backend");
-  out.merge(own_sections(lines, "listen"));
+  Backends out = own_backend_sections(lines);
   for (const auto& [place, text] : lines) {
     if (place.starts_with(kOneBackend) && !text.empty()) out.insert(place.substr(kOneBackend.size()));
   }
@@ -128,9 +133,7 @@ Backends backends_named_in(const Lines& lines) {
     if (place.starts_with(kOneBackend)) out.insert(place.substr(kOneBackend.size()));
     for (std::string_view rest = text; !rest.empty();) add_named_backends(take_until(rest, '\n'), out);
   }
-  for (const std::string_view kind : {"backend", "listen"}) {
-    for (const std::string& name : own_sections(lines, kind)) out.erase(name);
-  }
+  for (const std::string& name : own_backend_sections(lines)) out.erase(name);
   std::erase_if(out, [](const std::string& name) {
     return !route::is_backend_name(name) || name.starts_with(route::kReservedPrefix);
   });
@@ -138,14 +141,16 @@ Backends backends_named_in(const Lines& lines) {
 }
 
 bool close_backend(Lines& lines, std::string_view backend) {
-  // HAProxy answers 503 for a backend without servers.
-  if (own_sections(lines, "backend").contains(backend)) {
-    change_lines_of(lines, backend, [](std::string_view line) {
+  if (own_backend_sections(lines).contains(backend)) {
+    // HAProxy answers 503 for a backend without servers. A `listen` section may inherit a `default_backend`.
+    std::string closed(own_sections(lines, "listen").contains(backend) ? "tcp-request content reject " : "");
+    closed += kClosedComment;
+    change_lines_of(lines, backend, [&closed](std::string_view line) {
       std::string_view words = line;
       const std::string_view keyword = take_word(words);
       // Other sections may depend on these lines, and a conditional block may end in another section.
-      const bool is_needed = keyword.starts_with('.') || haproxy::is_one_of(keyword, "mode stick-table");
-      return std::string(is_needed ? line : kClosedComment);
+      const bool is_needed = keyword.starts_with('.') || haproxy::is_one_of(keyword, "mode stick-table bind");
+      return is_needed ? std::string(line) : closed;
     });
     return true;
   }

@@ -53,7 +53,7 @@ std::string_view line_named_in(std::string_view output, const std::string& file,
 bool follow_backends(std::string_view line, std::string_view& backend) {
   const std::string_view keyword = take_word(line);
   if (!begins_section(keyword)) return false;
-  backend = keyword == "backend" ? take_word(line, " \t\r\"'#") : std::string_view();
+  backend = keyword == "backend" || keyword == "listen" ? take_word(line, " \t\r\"'#") : std::string_view();
   return true;
 }
 

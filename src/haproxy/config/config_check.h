@@ -28,8 +28,8 @@ struct ConfigCheck {
 /// Returns the configuration line that the first alert in `output` refers to as "FILE:NUMBER", or an empty string.
 /// `text` is the content of `file`.
 [[nodiscard]] std::string_view line_named_in(std::string_view output, const std::string& file, std::string_view text);
-/// Returns the name of the `backend` section of `text` that contains `line`, or an empty string if the line is in
-/// another kind of section. REQUIRES: `line` is empty, or points into `text`.
+/// Returns the name of the `backend` or `listen` section of `text` that contains `line`, or an empty string if the
+/// line is in another kind of section. REQUIRES: `line` is empty, or points into `text`.
 [[nodiscard]] std::string backend_around(std::string_view text, std::string_view line);
 /// Returns true if the line begins a section. It then sets `backend` to the section's name, or clears it if the section
 /// is of another kind.

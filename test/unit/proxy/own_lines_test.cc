@@ -11,7 +11,7 @@ namespace shoal::proxy::own_lines_test {
 using haproxy::backend_around;
 using test::contains;
 
-TEST_CASE("Only a line of a backend section is blamed on a backend") {
+TEST_CASE("Only a line of a backend or listen section is blamed on a backend") {
   constexpr std::string_view kConfig = "global\n  one\nbackend 'api' from x\n  two\nlisten all\n  three\nbackend b\n";
   const auto around = [&](std::string_view word) {
     return backend_around(kConfig, kConfig.substr(kConfig.find(word), word.size()));
@@ -19,7 +19,7 @@ TEST_CASE("Only a line of a backend section is blamed on a backend") {
   CHECK(around("one").empty());
   CHECK(around("backend 'api'") == "api");
   CHECK(around("two") == "api");
-  CHECK(around("three").empty());
+  CHECK(around("three") == "all");
   CHECK(backend_around(kConfig, {}).empty());
 }
 

@@ -3,7 +3,7 @@ import os
 import signal
 import time
 
-from rig import check, children_of, test
+from rig import check, children_of, http_get, test
 from rig.cli import doctor
 from rig.names import own_hosts_file
 from rig.proxy.client import RoutedLoad
@@ -76,6 +76,7 @@ def test_a_server_whose_name_no_longer_resolves_serves_on_and_stops_no_new_servi
     known_hosts = hosts.read_text(encoding="ascii")
     hosts.write_text(known_hosts + "127.0.0.1 legacy.test\n", encoding="ascii")
     sections = ("backend legacy\nserver old legacy.test:8081\n"
+                "listen port\nmode tcp\nbind 127.0.0.1:8082\nserver old legacy.test:8081\n"
                 "frontend old\nbind 127.0.0.1:8081\nhttp-request return status 202\n"
                 "frontend moved\nbind 127.0.0.2:8081\nhttp-request return status 203")
     site = Site(scene, {"sections": sections}, {"proxy": {"routes": ["old.test legacy"]}})
@@ -83,10 +84,16 @@ def test_a_server_whose_name_no_longer_resolves_serves_on_and_stops_no_new_servi
     for name in "first", "second":
         serving_task(scene, site.proxy, name, f"{name}.test")
         site.client.expect({f"{name}.test": name, "old.test": 202})
+        check(http_get(8082)[0] == 202, "the section `listen port` has stopped serving")
     doctor.wait_for(site.proxy, "backend legacy keeps its servers' addresses.*legacy.test")
     hosts.write_text(known_hosts + "127.0.0.2 legacy.test\n", encoding="ascii")
     site.wait_answer("old.test", 203)
     site.wait_no_finding("legacy")
+    hosts.write_text(known_hosts, encoding="ascii")
+    site.proxy.stop()
+    site.proxy.start()
+    site.wait_answer("first.test", "first")
+    doctor.wait_for(site.proxy, "backend port is closed")
 
 
 @test(seconds=240)
