@@ -54,6 +54,8 @@ void RouteRules::write_request_rules(bool may_divert) {
     out_.line({"http-request allow if { var(txn.shoal_options) -m reg '^&[^&]*(&(", route::kTimeout, "|",
                route::kSticky, "|", route::kCompress, ")=[^&]*)*&$' }"});
   }
+  out_.line({"http-request set-var-fmt(txn.shoal_options) %[var(txn.shoal_options)]guard=%[var(txn.shoal_route),",
+             "field(1,/),", guard_lookup(), "]& if { var(txn.shoal_options) -m end &guarded=1& }"});
   write_path_check();
   write_client_search(
       options_.trusted,
@@ -153,13 +155,17 @@ void RouteRules::write_switches() {
   write_rules_of(route::kRedirectTo, "use_backend shoal_redirect if @has");
 }
 
+/// Returns the converters that turn a backend's name into the hash of its protected routes.
+std::string RouteRules::guard_lookup() const {
+  return "concat(" + std::string(route::kGuardKeySuffix) + "),map_beg(" + options_.files.route_map + ")";
+}
+
 void RouteRules::write_connection_rules() {
   if (!options_.has_lua) return;
   out_.line(
       {"# The backend's protection may have changed while the request waited, or since an old process checked it."});
-  out_.line({"http-request deny deny_status 503 if { var(txn.shoal_is_late) -m found }",
-             " { be_name,concat(:guard/),map_beg(", options_.files.route_map, "),set-var(txn.shoal_guard) -m found }",
-             " !{ ", option_value("guard"), ",strcmp(txn.shoal_guard) eq 0 }"});
+  out_.line({"http-request deny deny_status 503 if { var(txn.shoal_is_late) -m found }", " { be_name,", guard_lookup(),
+             ",set-var(txn.shoal_guard) -m found }", " !{ ", option_value("guard"), ",strcmp(txn.shoal_guard) eq 0 }"});
   for (const route::OptionSpec& option : route::option_table()) write_rules_of(option.name, option.rules.connection);
 }
 

@@ -76,6 +76,7 @@ class RouteRules {
  private:
   /// Writes the lines of an option's row, with @has and @value filled in.
   void write_rules_of(std::string_view option, std::string_view rules);
+  [[nodiscard]] std::string guard_lookup() const;
   void write_check(const route::OptionSpec& option);
   void write_header_edits();
   void write_edit_actions(std::string_view stage, std::string_view option);

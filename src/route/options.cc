@@ -144,7 +144,7 @@ Options Options::from_plain_words(bool has_strip_word, std::span<const std::stri
 Options::Pairs Options::decoded() const {
   Pairs out;
   for (std::string_view rest = pairs(); !rest.empty();) {
-    std::string_view pair = take_word(rest);
+    std::string_view pair = take_until(rest, ' ');
     const std::string name(take_until(pair, '='));
     static_cast<void>(decode_elements(pair, out[name]));
   }
@@ -178,7 +178,7 @@ Values Options::values_of(std::string_view name) const {
   if (name == kStripPrefix) return strips_prefix() ? Values{"true"} : Values();
   Values out;
   for (std::string_view rest = pairs(); !rest.empty() && out.empty();) {
-    std::string_view pair = take_word(rest);
+    std::string_view pair = take_until(rest, ' ');
     if (take_until(pair, '=') == name) static_cast<void>(decode_elements(pair, out));
   }
   return out;
@@ -245,18 +245,28 @@ void Options::tighten(const Options& other) {
   *this = Options(strips_prefix(), all);
 }
 
+Options Options::with_pairs(bool has_strip_word, bool (*is_kept)(std::string_view name)) const {
+  Options out;
+  if (has_strip_word) out.text_ = kStripWord;
+  for (std::string_view rest = pairs(); !rest.empty();) {
+    const std::string_view pair = take_until(rest, ' ');
+    std::string_view value = pair;
+    const std::string_view name = take_until(value, '=');
+    if (value != kOff && is_kept(name)) out.text_.append(out.text_.empty() ? "" : " ").append(pair);
+  }
+  return out;
+}
+
 Options Options::protection() const {
-  Pairs all = decoded();
-  std::erase_if(all, [](const auto& pair) {
-    const OptionSpec* const option = find_option(without_route_number(pair.first));
-    return is_off(pair.second) || !(option == nullptr ? is_unknown_protection(pair.first) : option->protects);
+  return with_pairs(false, [](std::string_view name) {
+    const OptionSpec* const option = find_option(without_route_number(name));
+    return option == nullptr ? is_unknown_protection(name) : option->protects;
   });
-  return {false, all};
 }
 
 bool Options::has_unknown_protection() const {
   for (std::string_view rest = pairs(); !rest.empty();) {
-    std::string_view pair = take_word(rest);
+    std::string_view pair = take_until(rest, ' ');
     if (is_unknown_protection(take_until(pair, '='))) return true;
   }
   return false;
@@ -285,9 +295,7 @@ Options Options::checked(OptionTable table, std::string* wrong) const {
 }
 
 Options Options::without_off() const {
-  Pairs all = decoded();
-  std::erase_if(all, [](const auto& pair) { return is_off(pair.second); });
-  return {strips_prefix(), all};
+  return with_pairs(strips_prefix(), [](std::string_view /*name*/) { return true; });
 }
 
 const OptionSpec* Options::conflict_with(const Options& other) const {

@@ -97,6 +97,8 @@ class Options {
 
   Options(bool has_strip_word, const Pairs& pairs);
   [[nodiscard]] Pairs decoded() const;
+  /// Returns the pairs that are not off, and whose name passes the test.
+  [[nodiscard]] Options with_pairs(bool has_strip_word, bool (*is_kept)(std::string_view name)) const;
 
   std::string text_;
 };

@@ -104,7 +104,7 @@ class ProxyMap {
     for (const auto& [backend, hash] : hashes) out_[guard_key(backend)] = std::to_string(hash);
   }
 
-  static std::string guard_key(std::string_view backend) { return std::string(backend).append(":guard/"); }
+  static std::string guard_key(std::string_view backend) { return std::string(backend).append(kGuardKeySuffix); }
 
   /// A worker trusts the headers of its authentication server on all of its routes, also where nobody asks that server.
   /// A canary runs the same application as the backend whose route it narrows.
@@ -195,10 +195,10 @@ class ProxyMap {
     }
     if (answer) options += answer_fields(route, *answer, target.options);
     add("path_check", path_guards_.check_of(route, target));
-    if (const auto guard = out_.find(guard_key(target.backend)); guard != out_.end()) add("guard", guard->second);
     const auto names = auth_names_.find(target.backend);
     if (names != auth_names_.end() && names->second.size() > target.options.values_of(kAuth).size())
       add("other_auth", "1");
+    if (out_.contains(guard_key(target.backend))) add("guarded", "1");
     const std::string destination = answer ? std::string(kAnswerBackend) : destination_of(route, target);
     return options.empty() ? destination : "&" + destination + "&" + options;
   }

@@ -23,8 +23,9 @@
 // A host cannot contain a colon, so no request can match the auxiliary keys:
 //
 //   :allow:ID/DIGITS/HEX   The option allow=ID admits the addresses of that many hex digits that begin with HEX.
-//   BACKEND:guard/         This is a hash of the backend's protected routes. Each of its routes has a copy as the
-//                          option `guard`, and a delayed request gets 503 if the two differ.
+//   BACKEND:guard/         This is a hash of the backend's protected routes. Each of its routes ends with the option
+//                          `guarded`, which has a request note the hash. If that request is delayed and the hash has
+//                          changed, it gets 503.
 //   BACKEND:auth/NAME/     One of the backend's routes has auth=NAME. A route that lacks one of these names has the
 //                          option `other_auth`.
 //   :request_header:…&     This has the option with that value in the form of header_edits.h. There is a like key for

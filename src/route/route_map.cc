@@ -192,9 +192,11 @@ Result<std::vector<std::string>> map_commands(std::string_view file, std::string
     present.emplace(key, take_word(line));
   }
   std::vector<const MapEntries::value_type*> puts;
+  std::vector<const MapEntries::value_type*> guards;
   for (const auto& entry : wanted) {
     const auto found = present.find(entry.first);
-    if (found == present.end() || found->second != entry.second) puts.push_back(&entry);
+    if (found != present.end() && found->second == entry.second) continue;
+    (entry.first.ends_with(kGuardKeySuffix) ? guards : puts).push_back(&entry);
   }
   std::vector<std::string_view> deletions;
   for (const auto& [key, value] : present) {
@@ -212,11 +214,13 @@ Result<std::vector<std::string>> map_commands(std::string_view file, std::string
   std::stable_sort(deletions.begin(), deletions.end(),
                    [](auto a, auto b) { return precedence_of(a) < precedence_of(b); });
   std::vector<std::string> out;
-  out.reserve(puts.size() + deletions.size());
-  for (const auto* entry : puts) {
+  const auto put = [&](const MapEntries::value_type* entry) {
     out.push_back(map_command(present.contains(entry->first) ? "set" : "add", file, entry->first, entry->second));
-  }
+  };
+  std::for_each(puts.begin(), puts.end(), put);
   for (const std::string_view key : deletions) out.push_back(map_command("del", file, key, {}));
+  // A request that an old route has checked must not note the new hash.
+  std::for_each(guards.begin(), guards.end(), put);
   return out;
 }
 

@@ -42,6 +42,8 @@ using MapEntries = std::map<std::string, std::string>;
 inline constexpr std::string_view kClosedBackend = "shoal_closed";
 /// The keys for the address ranges of the option `allow` begin with this (see proxy_map.h).
 inline constexpr std::string_view kAllowKeyPrefix = ":allow:";
+/// The key for the hash of a backend's protected routes is the backend's name with this suffix.
+inline constexpr std::string_view kGuardKeySuffix = ":guard/";
 
 /// Returns the backend's name, followed by the path prefix to strip, if any.
 [[nodiscard]] std::string destination_of(std::string_view route, const Target& target);

@@ -661,7 +661,10 @@ Options Router::options_in_force(const std::string& route, const Target& target,
   return options;
 }
 
-Routes Router::in_force() const { return in_force_without({}, true); }
+Routes Router::in_force() const {
+  if (std::exchange(in_force_changes_, changes()) != changes()) in_force_ = in_force_without({}, true);
+  return in_force_;
+}
 
 Routes Router::in_force_without(std::string_view removed, bool protects_same_pages) const {
   DemandIndexes demands = demands_.indexes();

@@ -212,6 +212,7 @@ class Router {
   /// Returns the task if it is known and may receive its backend's requests, and null otherwise.
   [[nodiscard]] const Task* admitted_task(TaskId id) const;
   /// Returns the routes that HAProxy should have. Their options are valid, and none of them has the value kOff.
+  /// They are worked out only once for each value of changes().
   [[nodiscard]] Routes in_force() const;
   /// Returns a counter that increases whenever in_force() or the table changes.
   [[nodiscard]] std::uint64_t changes() const { return table_.changes() + rule_changes_; }
@@ -401,6 +402,8 @@ class Router {
   std::map<std::string, std::int64_t> withdrawn_;  // Holds Entry::since_ms of each revoked route that we have removed.
   std::uint64_t revocations_followed_ = 0;         // This was changes() at the last call of follow_revocations().
   std::uint64_t rule_changes_ = 0;                 // This counts the changes of rules_ and demands_.
+  mutable Routes in_force_;
+  mutable std::uint64_t in_force_changes_ = 0;  // This was changes() when `in_force_` was worked out.
   bool has_news_ = false;
   bool must_review_all_ = false;
 };

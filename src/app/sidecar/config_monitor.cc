@@ -107,7 +107,7 @@ void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHapr
     }
     instance.checked_with.reset();
     handler_.on_config_read(proxy, instance.config);
-    check_soon(kCheckAfterRead);
+    check_soon(kCheckAfterRead + check_interval_);
   } else if (process == nullptr && !instance.config.is_found()) {
     instance.config.problem = "HAProxy has not answered `show info` on a second connection";
     instance.checked_with.reset();

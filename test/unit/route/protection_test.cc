@@ -445,6 +445,20 @@ TEST_CASE_FIXTURE(Proxy, "Whatever the routes, copies move no request, and an op
   CHECK(copies > 20);
 }
 
+TEST_CASE("One more protected route changes no other route's entry, and the backend's guard changes last") {
+  Routes routes;
+  for (int i = 0; i < 100; ++i) routes[std::to_string(i) + ".a.com"] = {"web", Options(false, "auth=a")};
+  std::string listed;
+  for (const auto& [key, value] : proxy_map_entries(routes)) {
+    listed.append("0x1 ").append(key).append(" ").append(value).append("\n");
+  }
+  routes.erase("7.a.com");
+  routes["b.com"] = {"web", Options(false, "auth=a")};
+  const std::vector<std::string> commands = map_commands("/m", listed, proxy_map_entries(routes)).value();
+  CHECK(commands.size() < 10);
+  CHECK(commands.back().starts_with("set map /m web:guard/ "));
+}
+
 TEST_CASE("A canonical path is what any web server might make of a path") {
   for (const char* path : {"//admin/", "/%2561DMIN", "/./admin;x", "/\\admin. ", "/admin%3f/x", "/%20admin%00x"}) {
     CHECK_MESSAGE(canonical_path(path) == "/admin", path);

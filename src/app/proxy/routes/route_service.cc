@@ -46,24 +46,27 @@ route::Target earlier_target(const route::Routes& before, std::string_view place
 class RouteService::Snapshot final : public Publication {
  public:
   Snapshot(const config::Config& config, const route::Router& router, std::shared_ptr<const route::Routes> in_force)
-      : routes(std::move(in_force)), changes(router.changes()), file_(config.haproxy.route_map), router_(router) {}
+      : routes(std::move(in_force)),
+        changes(router.changes()),
+        file_(config.haproxy.route_map),
+        router_(router),
+        entries_(map_entries_for(router.rules(), *routes)) {}
 
   [[nodiscard]] Result<void> save() const override {
-    return update_file(file_, route::map_file_text(entries(), router_.table(), router_.demands()), kPublicFile);
+    return update_file(file_, route::map_file_text(entries_, router_.table(), router_.demands()), kPublicFile);
   }
   [[nodiscard]] std::vector<std::string> queries() const override { return {"show map " + file_}; }
   [[nodiscard]] Result<std::vector<std::string>> commands(std::span<const std::string> replies) const override {
-    return route::map_commands(file_, replies[0], entries());
+    return route::map_commands(file_, replies[0], entries_);
   }
 
   const std::shared_ptr<const route::Routes> routes;
   const std::uint64_t changes;
 
  private:
-  [[nodiscard]] route::MapEntries entries() const { return map_entries_for(router_.rules(), *routes); }
-
   const std::string& file_;
   const route::Router& router_;
+  const route::MapEntries entries_;
 };
 
 RouteService::RouteService(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
