@@ -194,6 +194,10 @@ class ConfigText : private ConfigLines {
     return {};
   }
 
+  [[nodiscard]] bool limits_clients() const {
+    return connections_.clients > 0 && !has_keyword(lines_for(lines_, "defaults"), "maxconn");
+  }
+
   void write_global() {
     section({"global"});
     line({"stats socket ", files_.admin_socket, " mode 600 level admin expose-fd listeners"});
@@ -204,6 +208,7 @@ class ConfigText : private ConfigLines {
            "tune.h2.max-concurrent-streams 250"});
     write_buffer_sizes();
     if (budget_.bytes > 0) write_memory_limits(budget_, *this);
+    if (budget_.bytes > 0 && options_.has_limited_sockets) write_socket_limits(*this);
     // HAProxy can loop until its watchdog kills it if it pauses a request's rules after a script has slept.
     lines({".if version_atleast(3.2)", "tune.max-rules-at-once 100000", ".endif"});
     lines({".if version_atleast(3.4)", "tune.bufsize.small 4096   # The copy of a usual request fits.", ".endif"});
@@ -229,6 +234,7 @@ class ConfigText : private ConfigLines {
     if (!has_keyword(lines_for(lines_, "global"), "chroot") && !has_keyword(lines_for(lines_, "sections"), "chroot")) {
       block(haproxy::kNoChrootLines);
     }
+    if (limits_clients()) line({"set-var proc.shoal_maxconn int(", std::to_string(connections_.clients), ")"});
     line({haproxy::kSteeringLine, " int(0)"});
     if (!options_.mark.empty()) line({"set-var ", kMarkVariable, " str(", options_.mark, ")"});
     user_lines(without_grace(lines_for(lines_, "global")));
@@ -392,7 +398,7 @@ class ConfigText : private ConfigLines {
     section({"frontend shoal_www"});
     write_binds(options_.http, "");
     write_https_binds();
-    if (connections_.clients > 0 && !has_keyword(lines_for(lines_, "defaults"), "maxconn")) {
+    if (limits_clients()) {
       line({"maxconn ", std::to_string(connections_.clients), "   # The rest is for the proxy's own sockets."});
     }
     if (options_.has_access_log) block(kAccessLogLines);

@@ -114,6 +114,7 @@ struct ConfigOptions {
   // refuses clients that send no SNI or an unknown one.
   std::string default_certificate{};
   bool expects_proxy_protocol = false;
+  bool has_limited_sockets = false;  // If true, a cgroup counts the kernel's socket buffers against its limit.
   Inputs inputs{};
   std::uint64_t memory_bytes = 0;  // This is the budget from proxy.memory_limit, or zero.
   std::uint64_t processors = 1;    // HAProxy has a thread for each, unless the user's lines set `nbthread`.

@@ -90,6 +90,14 @@ void write_memory_limits(const MemoryBudget& budget, ConfigLines& out) {
   out.line({"mworker-max-reloads 1000000   # shoal ends old processes, and only when memory is short."});
 }
 
+void write_socket_limits(ConfigLines& out) {
+  out.line({"# The cgroup's limit also covers the kernel's socket buffers."});
+  out.lines({"tune.rcvbuf.server 65536", "tune.sndbuf.server 131072"});
+  // A fixed send buffer limits the speed to a distant client. The newer setting limits only what has not been sent.
+  out.lines(
+      {".if version_atleast(3.2)", "tune.notsent-lowat.client 32768", ".else", "tune.sndbuf.client 131072", ".endif"});
+}
+
 void write_admission_rules(const MemoryBudget& budget, std::string_view counter, ConfigLines& out) {
   out.line({"# A backend gets no more requests than fit into memory. shoal updates gpt0 and proc.shoal_room."});
   const std::string plus_room = ",add(proc.shoal_room)";

@@ -33,6 +33,9 @@ namespace shoal::proxy {
 [[nodiscard]] std::string is_busy(const MemoryBudget& budget);
 /// Writes the budget's lines for the section `global`.
 void write_memory_limits(const MemoryBudget& budget, ConfigLines& out);
+/// Writes the lines for the section `global` that keep the kernel's buffers for a stalled transfer small. They would
+/// otherwise grow to 10 MB, sooner than the sidecar could measure that.
+void write_socket_limits(ConfigLines& out);
 /// Writes the rules for each service's backend. `counter` is a sticky counter that the user's lines leave free, such as
 /// "sc2". If it is empty, each request counts as one of the most expensive.
 void write_admission_rules(const MemoryBudget& budget, std::string_view counter, ConfigLines& out);

@@ -114,6 +114,22 @@ std::uint64_t default_budget_bytes(const FileReader& read) {
   return std::max(lowest / 4 * 3 / kMebibyte * kMebibyte, config::kMemoryLimitMin);
 }
 
+std::optional<std::uint64_t> limited_socket_bytes(const FileReader& read) {
+  const std::string cgroups = "\n" + read("/proc/self/cgroup");
+  constexpr std::string_view kVersion2 = "\n0::";
+  const std::size_t at = cgroups.find(kVersion2);
+  if (at == std::string::npos) return std::nullopt;
+  std::string_view rest = std::string_view(cgroups).substr(at + kVersion2.size());
+  std::string_view path = take_until(rest, '\n');
+  if (cgroup_limit(read, path, true) == kUnlimited) return std::nullopt;
+  // A cgroup has no statistics unless its parent has enabled the memory controller for it.
+  for (;; path = path.substr(0, path.rfind('/'))) {
+    const std::uint64_t bytes =
+        limit_after("\nsock ", read(std::string("/sys/fs/cgroup").append(path) + "/memory.stat"));
+    if (bytes != kUnlimited || !path.starts_with('/')) return bytes == kUnlimited ? 0 : bytes;
+  }
+}
+
 std::string mebibytes_text(std::uint64_t bytes) { return std::to_string(bytes / kMebibyte) + "M"; }
 
 }  // namespace shoal::proxy

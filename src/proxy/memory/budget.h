@@ -1,4 +1,5 @@
-// Derives the proxy's limits from its budget of memory, which covers the resident memory of all its processes.
+// Derives the proxy's limits from its budget of memory, which covers the resident memory of all its processes. Where a
+// cgroup counts the kernel's socket buffers against its limit, the budget also covers those beyond an allowance.
 //
 // A request costs between 7 kB (an idle websocket) and 300 kB (a download to a client that has stalled), and nobody can
 // tell in advance which it will be. A fixed limit on requests would therefore be either unsafe or far too low. Instead,
@@ -11,8 +12,10 @@
 //   near 100%                 HAProxy gets no more buffers, so all requests wait. This needs no sidecar.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -30,6 +33,10 @@ struct MemoryBudget {
   /// In a small budget, the marks are lower than their percentages, so that a reload still fits.
   [[nodiscard]] std::uint64_t critical_bytes() const;
   [[nodiscard]] std::uint64_t spent_bytes() const { return (critical_bytes() + bytes) / 2; }
+  /// Returns how much of the kernel's socket buffers counts as used. The others fit beside the default budget.
+  [[nodiscard]] std::uint64_t counted_part_of(std::uint64_t sockets) const {
+    return sockets - std::min(sockets, bytes / 6);
+  }
   /// Returns what a stalled download over TLS costs.
   [[nodiscard]] std::uint64_t request_bytes() const;
   /// Returns how many requests a backend may add while the proxy uses `used_bytes`. The result is never zero.
@@ -63,6 +70,9 @@ using FileReader = std::function<std::string(const std::string& path)>;
 /// Returns three quarters of the memory of the machine, or of the tightest cgroup around this process. The rest is for
 /// the kernel's socket buffers and for other programs. Returns zero if neither size can be read.
 [[nodiscard]] std::uint64_t default_budget_bytes(const FileReader& read);
+/// Returns the size of the socket buffers of this process's cgroup, or nullopt if they count against no limit. Only
+/// cgroup v2 counts them. Without a limit, the kernel keeps them below a tenth of the machine's memory.
+[[nodiscard]] std::optional<std::uint64_t> limited_socket_bytes(const FileReader& read);
 
 /// Returns a size as the setting proxy.memory_limit takes it, such as "512M".
 [[nodiscard]] std::string mebibytes_text(std::uint64_t bytes);

@@ -44,6 +44,19 @@ TEST_CASE("the default budget follows the machine or the tightest cgroup") {
         384);
 }
 
+TEST_CASE("socket buffers count only under a limit of cgroup v2, and beyond their allowance") {
+  std::map<std::string, std::string> files = {{"/proc/self/cgroup", "4:memory:/x\n0::/a.slice/b.service\n"},
+                                              {"/sys/fs/cgroup/a.slice/memory.stat", "anon 1\nsock 8192\n"}};
+  const FileReader read = [&files](const std::string& path) { return files[path]; };
+  CHECK_FALSE(limited_socket_bytes(read));
+  files["/sys/fs/cgroup/a.slice/memory.max"] = "1073741824\n";
+  CHECK(limited_socket_bytes(read) == 8192);
+  files["/sys/fs/cgroup/a.slice/b.service/memory.stat"] = "anon 1\nsock 4096\nsock_throttled 7\n";
+  CHECK(limited_socket_bytes(read) == 4096);
+  CHECK(kBudget.counted_part_of(80 * kMebibyte) == 0);
+  CHECK(kBudget.counted_part_of(200 * kMebibyte) / kMebibyte == 114);
+}
+
 TEST_CASE("the limits are those of the manual, and a large machine keeps all its streams") {
   const MemoryBudget small{256 * kMebibyte, 69632};
   const MemoryBudget large{4096 * kMebibyte, 69632};

@@ -129,6 +129,7 @@ proxy::ConfigOptions config_options(const config::Config& config, const proxy::I
           .answers_challenges = !config.acme.email.empty(),
           .ordered = proxy::OrderedHosts::of(config),
           .expects_proxy_protocol = settings.expects_proxy_protocol,
+          .has_limited_sockets = proxy::limited_socket_bytes(text_or_nothing).has_value(),
           .inputs = inputs,
           .memory_bytes = settings.memory_limit ? *settings.memory_limit : proxy::default_budget_bytes(text_or_nothing),
           .processors = reactor::processor_count(),

@@ -61,6 +61,7 @@ void MemoryGuard::poll() {
   const proxy::ConfigOptions options = config_options(config_, reloads_.inputs());
   budget_ = proxy::memory_budget(options, reloads_.lines());
   connections_ = proxy::connection_limits(options, reloads_.lines());
+  has_limited_sockets_ = options.has_limited_sockets;
   processes_.find(pid);
   session_.close();
   steered_ = {};
@@ -75,6 +76,7 @@ void MemoryGuard::close() {
 
 void MemoryGuard::begin_round() {
   processes_.measure();
+  socket_bytes_ = has_limited_sockets_ ? proxy::limited_socket_bytes(text_or_nothing).value_or(0) : 0;
   const std::uint64_t used = used_bytes();
   const std::uint64_t before = std::exchange(last_used_bytes_, used);
   const bool is_urgent = budget_.bytes > 0 && (used >= budget_.short_bytes() || used > before + budget_.bytes / 256);
@@ -257,7 +259,8 @@ void MemoryGuard::report_ended_transfers(const std::string& backend) {
 
 std::uint64_t MemoryGuard::used_bytes() const {
   const std::uint64_t resident = processes_.current().footprint.resident_bytes;
-  return processes_.resident_bytes() - resident + std::max(resident, steered_.pool_bytes);
+  return processes_.resident_bytes() - resident + std::max(resident, steered_.pool_bytes) +
+         budget_.counted_part_of(socket_bytes_);
 }
 
 std::string MemoryGuard::usage_text() const {

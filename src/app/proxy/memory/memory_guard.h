@@ -96,7 +96,9 @@ class MemoryGuard {
   proxy::ConnectionLimits connections_;
   Steered steered_;
   std::uint64_t last_used_bytes_ = 0;
+  std::uint64_t socket_bytes_ = 0;
   Instant trimmed_at_{};
+  bool has_limited_sockets_ = false;
   bool may_end_ = false;  // This is true if the round's measurement includes no memory that a trim would return.
   std::map<std::string, Trouble> troubles_;
 };

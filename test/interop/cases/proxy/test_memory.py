@@ -6,12 +6,15 @@ import contextlib
 import os
 import pathlib
 import re
+import select
 import signal
+import socket
 import subprocess
 import time
 
 from rig import PROGRAMS, PYTHON, SHOAL, check, children_of, hold_true, resident_kib, test, wait_until
 from rig.cli.http_port import sample
+from rig.core.namespaces import own_tmpfs
 from rig.proxy.crowd import UPGRADE, Crowd, MemoryWatch
 from rig.proxy.proxy import Proxy, serving_task
 
@@ -29,11 +32,11 @@ SMALL_SOCKETS = "\n".join(f"tune.{buffer}.{side} 131072" for buffer in ("sndbuf"
 class Site:
     """Runs a proxy with a service for the crowd, and a second service."""
 
-    def __init__(self, scene, limit_mib, *options):
+    def __init__(self, scene, limit_mib, *options, sockets=SMALL_SOCKETS):
         self.scene, self.limit_mib = scene, limit_mib
         self.proxy = Proxy(scene, https=True, more={
             "proxy": {"memory_limit": f"{limit_mib}M", "access_log": False, "ca": "local",
-                      "lines": {"global": SMALL_SOCKETS}},
+                      "lines": {"global": sockets}},
             "log": {"level": "info"}})
         self.task = serving_task(scene, self.proxy, "crowded", CROWDED, backend="crowded", drain_timeout="1s",
                                  route_option=["plain_http=true", *options],
@@ -179,6 +182,20 @@ def test_doctor_reports_that_haproxy_is_at_its_limit_of_connections(scene):
 
 
 @test(seconds=120)
+def test_requests_stop_waiting_for_a_task_before_they_fill_the_frontend(scene):
+    proxy = Proxy(scene, more={"proxy": {"lines": {"global": "maxconn 1000\nset-var proc.shoal_maxconn int(40)"}}})
+    check(serving_task(scene, proxy, "web", CROWDED).stop() == 0, "the task's exit code")
+    with Crowd(proxy.http_port, CROWDED) as crowd:
+        crowd.get(10, "/")
+        waiting = list(crowd.sockets)
+        hold_true(lambda: not select.select([one for one in waiting if one.fileno() >= 0], [], [], 0)[0] and
+                  all(one.fileno() >= 0 for one in waiting), 1, "the first requests wait")
+        crowd.get(30, "/")
+        wait_until(lambda: any(one.fileno() < 0 or select.select([one], [], [], 0)[0] for one in crowd.sockets), 2,
+                   "a refusal, long before the hold would end")
+
+
+@test(seconds=120)
 def test_clients_leave_the_proxy_connections_for_its_own_sockets(scene):
     proxy = Proxy(scene, start=False)
     proxy.inside = ["prlimit", "--nofile=1024:1024"]
@@ -193,6 +210,33 @@ def test_clients_leave_the_proxy_connections_for_its_own_sockets(scene):
             for client in clients:
                 with client:
                     check(client.recv(12).endswith(b"200"), "a request has failed")
+
+
+def socket_mib_of(pid):
+    """Returns the memory that the kernel holds for the TCP sockets of a process."""
+    listed = subprocess.run(["ss", "-tmpHO"], capture_output=True, text=True, timeout=30, check=True).stdout
+    sizes = re.findall(rf"pid={pid},.*skmem:\(r(\d+),.*,w(\d+),", listed)
+    return sum(int(size) for pair in sizes for size in pair) / 2**20
+
+
+@test(seconds=120)
+def test_memory_covers_the_socket_buffers_that_a_cgroup_counts(scene):
+    cgroup = pathlib.Path("/sys/fs/cgroup")
+    own_tmpfs(str(cgroup))  # The limit and the statistics are made up, because the machine may lack cgroup v2.
+    (cgroup / "memory.max").write_text(f"{384 << 20}\n")
+    site = Site(scene, 288, sockets="#")
+    with contextlib.ExitStack() as clients:
+        for _ in range(40):
+            client = clients.enter_context(socket.create_connection(("127.0.0.1", site.proxy.http_port), timeout=30))
+            client.sendall(f"GET /download HTTP/1.1\r\nHost: {CROWDED}\r\n\r\n".encode())
+            # The kernel enlarges the buffers while the download is fast.
+            clients.enter_context(client.makefile("rb")).read(8 << 20)
+        haproxy = site.proxy.haproxy_pid()
+        wait_until(lambda: socket_mib_of(haproxy) > 2, 10, "the buffers to fill")
+        hold_true(lambda: socket_mib_of(haproxy) < 20, 2, "each paused download holds less than half a megabyte")
+        check(not site.has_logged(ENDS_TRANSFERS), "transfers were ended without need")
+        (cgroup / "memory.stat").write_text(f"anon 1\nsock {230 << 20}\n")
+        wait_until(lambda: site.has_logged(ENDS_TRANSFERS), 20, "the proxy to end stalled transfers")
 
 
 @test(seconds=120)
