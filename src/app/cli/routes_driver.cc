@@ -1,10 +1,14 @@
 #include "app/cli/routes_driver.h"
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>
 
+#include "app/cli/client/share_client.h"
 #include "base/safe_text.h"
+#include "cli/share/absent_sidecars.h"
+#include "cli/share/share_answer.h"
 #include "cli/show/route_protection.h"
 
 namespace shoal::app {
@@ -22,17 +26,42 @@ bool is_handed_over(const admin::RouteRow& row, const std::set<std::string>& for
   return row.state != admin::RouteState::kRemoving && !former.contains(row.backend);
 }
 
-/// Adds a warning to the outcome of a removal if the route's requests have less protection now.
-void warn_of_lost_protection(const admin::RouteRow& removed, Client& client, cli::Outcome& out) {
-  if (out.exit_code == cli::kExitFailed || !cli::protection_of(removed).is_protected()) return;
-  admin::RouteList after;
+std::optional<admin::RouteList> all_routes(Client& client) {
   if (client.has_observer) {
-    if (auto report = client.reports(std::string(admin::kAskRoutes)); report.ok())
-      after.routes = std::move(report->routes);
-  } else if (auto list = client.ask<admin::RouteList>(request::kRoutes); list.ok()) {
-    after = std::move(list.value());
+    Result<admin::ClusterReport> report = client.reports(std::string(admin::kAskRoutes));
+    return report.ok() ? std::optional(admin::RouteList{std::move(report->routes)}) : std::nullopt;
   }
-  if (auto warning = cli::lost_protection_warning(removed, after)) out.errors.push_back(*std::move(warning));
+  Result<admin::RouteList> list = client.ask<admin::RouteList>(request::kRoutes);
+  return list.ok() ? std::optional(std::move(list.value())) : std::nullopt;
+}
+
+/// Only a few backends can have a rule, and each deployment leaves one. So the rule goes with the service.
+void clear_unused_rule(const std::string& backend, Client& client, cli::Outcome& out) {
+  const ShareClient shares(client, backend);
+  const Result<admin::ShareAnswer> answer = shares.fetch();
+  if (!answer.ok() || answer.value().rule.empty() || !cli::unreached_text(answer.value()).empty()) return;
+  for (const admin::SidecarShares& sidecar : answer.value().sidecars) {
+    const admin::BackendShares* const known = cli::backend_at(sidecar, backend);
+    const auto has_tasks = [](const admin::ShareSide& side) { return side.tasks > 0; };
+    if (known != nullptr && std::any_of(known->sides.begin(), known->sides.end(), has_tasks)) return;
+  }
+  if (!shares.set("", answer.value().version).ok()) return;
+  out.errors.push_back("note: the backend " + plain_text(backend) +
+                       " has no route or task left, so its rule is cleared");
+}
+
+/// Warns if the route's requests have less protection now, and tidies up after a backend's last route.
+void follow_removal(const admin::RouteRow& removed, Client& client, cli::Outcome& out) {
+  if (out.exit_code == cli::kExitFailed || removed.backend.empty()) return;
+  const std::optional<admin::RouteList> after = all_routes(client);
+  if (cli::protection_of(removed).is_protected()) {
+    auto warning = cli::lost_protection_warning(removed, after.value_or(admin::RouteList()));
+    if (warning) out.errors.push_back(*std::move(warning));
+  }
+  const auto is_of_backend = [&removed](const admin::RouteRow& row) { return row.backend == removed.backend; };
+  if (after && std::none_of(after->routes.begin(), after->routes.end(), is_of_backend)) {
+    clear_unused_rule(removed.backend, client, out);
+  }
 }
 
 cli::Outcome remove_route(const cli::RoutesOptions& command, const admin::RouteList& before, Client& client) {
@@ -105,7 +134,7 @@ cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, Client& 
     for (const admin::SidecarReport& sidecar : report.value().sidecars) {
       for (const admin::RouteRow& row : sidecar.routes) {
         if (!removes) former.insert(row.backend);
-        if (!removes && cli::protection_of(row).is_protected()) removed = row;
+        if (!removes && !cli::protection_of(removed).is_protected()) removed = row;
         has_successor = has_successor || is_handed_over(row, former);
       }
     }
@@ -113,7 +142,7 @@ cli::Outcome remove_route_in_cluster(const cli::RoutesOptions& command, Client& 
     if (!refusal.empty() && !has_successor) return cli::failed(cli::kExitFailed, plain_text(refusal));
   }
   cli::Outcome out = await_removal_in_cluster(command, former, client);
-  warn_of_lost_protection(removed, client, out);
+  follow_removal(removed, client, out);
   return out;
 }
 
@@ -142,7 +171,7 @@ cli::Outcome run_routes(const cli::RoutesOptions& command, Client& client) {
   if (!command.removes) return cli::show_routes(command, client.format.json, std::move(list.value()));
   cli::Outcome out = remove_route(command, list.value(), client);
   if (const admin::RouteRow* const row = cli::find_row(list.value(), command.subject))
-    warn_of_lost_protection(*row, client, out);
+    follow_removal(*row, client, out);
   return out;
 }
 

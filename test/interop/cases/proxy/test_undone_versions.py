@@ -1,4 +1,5 @@
 """Tests that a version's routes and options do no lasting harm if the version is rolled back or turns clients away."""
+import json
 import pathlib
 import signal
 import time
@@ -57,6 +58,18 @@ def test_a_rollback_takes_back_the_new_routes_after_restarts(scene):
 @test(seconds=240)
 def test_a_rollback_takes_back_the_new_routes_after_restarts_with_etcd(scene):
     roll_back_after_restarts(Site(scene, proxies=2, with_etcd=True))
+
+
+@test(seconds=90)
+def test_the_removal_of_a_stopped_service_s_last_route_clears_its_rule(scene):
+    site = Site(scene)
+    task = site.start("v1", routes=(APP, OTHER))
+    site.share("version=v1 100%")
+    check(task.stop() == 0, "the task's exit code")
+    for route, rule in ((OTHER, "version=v1 100%"), (APP, "")):
+        site.proxy.remove(route)
+        shown = json.loads(site.proxy.command("share", "-o", "json"))
+        check(("version=v1 100%" in str(shown)) == bool(rule), f"after the removal of {route}: {shown}")
 
 
 def give_back_after_a_restart(site):
