@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "share/comparison.h"
 #include "share/rule.h"
 
 namespace shoal::cli {
@@ -17,6 +18,11 @@ constexpr double kLatestNewRequests = 1000;
 
 // 4xx responses count against a new version only if the old version has served this many requests successfully.
 constexpr double kServedOldRequestsLeast = 10;
+
+// These are log-likelihood ratios. Chance reaches them about once in 8,000, in 20 and in 7 tries.
+constexpr double kEvidenceOfFailure = 9;
+constexpr double kEvidenceOfSuspicion = 3;
+constexpr double kEvidenceOfOutage = 2;
 
 // Fewer unanswered requests than this do not prolong a probation.
 constexpr std::uint64_t kAskedRequestsLeast = 5;
@@ -100,6 +106,20 @@ bool ChangeJudge::has_seen_requests(const std::string& task) const {
   return found != watched_.end() && std::any_of(found->second.requests.begin(), found->second.requests.end(), has_some);
 }
 
+bool ChangeJudge::has_been_reached(const std::string& task) const {
+  const auto found = watched_.find(task);
+  return found != watched_.end() && found->second.is_reached;
+}
+
+bool ChangeJudge::suspects_a_task() const {
+  for (const auto& [name, watched] : watched_) {
+    for (const auto& [backend, tally] : watched.requests) {
+      if (best_old_version(backend).evidence_against(tally) >= kEvidenceOfSuspicion) return true;
+    }
+  }
+  return false;
+}
+
 bool ChangeJudge::misses_requests(const std::string& backend) const {
   if (!switch_) return false;
   const auto old = switch_->before.find({backend, std::nullopt});
@@ -174,6 +194,19 @@ void ChangeJudge::OldVersion::update(const OldVersion& seen) {
 
 double ChangeJudge::OldVersion::failure_rate() const { return std::max(window.failure_rate(), latest.failure_rate()); }
 
+double ChangeJudge::OldVersion::evidence_against(const RequestTally& changed) const {
+  const auto outcomes = [](const RequestTally& tally) {
+    return share::Outcomes{tally.requests, std::min(tally.failures, tally.requests)};
+  };
+  // The window still has the successes from before an outage that has begun of late.
+  const share::Outcomes old = outcomes(window);
+  if (outcomes(latest).good() < 0.5 && latest.requests >= kAskedRequestsLeast) return 0;
+  if (share::Margin{}.evidence(outcomes(latest), old) > kEvidenceOfOutage) return 0;
+  const share::Outcomes own = outcomes(changed);
+  if (own.bad < kAskedRequestsLeast || 2 * (1 - own.share()) >= 1 - old.share()) return 0;
+  return share::log_likelihood_ratio(own, old);
+}
+
 /// Returns all old tasks together, unless one of their versions has served enough requests, and has done better.
 ChangeJudge::OldVersion ChangeJudge::best_old_version(const std::string& backend) const {
   const OldVersions& versions = switch_ && !switch_->working.contains(backend) ? switch_->before : old_versions_;
@@ -206,6 +239,7 @@ void ChangeJudge::count_own_requests(Instant now, const TaskRow& row, Watched& w
     seen.in_flight += server->requests_now.value_or(0);
   }
   for (const auto& [backend, seen] : by_backend) {
+    watched.is_reached |= seen.fresh.requests > 0 || seen.in_flight > 0;
     watched.silences[backend].update(now, seen.waiting, seen.has_answered);
     watched.spells[backend].update(now, seen.fresh, best_old_version(backend).failure_rate(), watched.part);
   }
@@ -277,6 +311,9 @@ void ChangeJudge::judge_requests(const std::string& name, const TaskRow& row, co
     const OldVersion old = best_old_version(backend);
     if (tally.fails_most(old.failure_rate(), watched.part)) {
       return report(Casualty::Kind::kFailsRequests, name, "fails most of its requests");
+    }
+    if (old.evidence_against(tally) >= kEvidenceOfFailure) {
+      return report(Casualty::Kind::kFailsRequests, name, "fails most of its requests, and more than the old version");
     }
     // The old version must have shown that the clients' requests can be served at all.
     if (old.window.requests - old.window.failures - old.window.refusals >= kServedOldRequestsLeast &&

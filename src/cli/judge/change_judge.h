@@ -77,6 +77,11 @@ class ChangeJudge {
   [[nodiscard]] bool awaits_answer() const;
   /// Returns true if the task is watched, and has served a request since without failing it.
   [[nodiscard]] bool has_seen_requests(const std::string& task) const;
+  /// Returns true if the task is watched, and has finished a request since or has one in flight.
+  [[nodiscard]] bool has_been_reached(const std::string& task) const;
+  /// Returns true if a watched task seems to serve far fewer of its requests than the old version, but it may be
+  /// chance.
+  [[nodiscard]] bool suspects_a_task() const;
   /// Returns true if the backend was busy up to on_switch(), and no watched task has had a request in it since.
   /// The first seconds do not count, because the new route options may take all requests a moment after the switch.
   [[nodiscard]] bool misses_requests(const std::string& backend) const;
@@ -99,6 +104,7 @@ class ChangeJudge {
     std::map<std::string, RequestTally> requests;  // The keys are backends.
     bool is_asked = false;
     bool has_answered = false;
+    bool is_reached = false;
     std::map<std::string, Silence> silences{};     // The keys are backends.
     std::map<std::string, FailingSpell> spells{};  // The keys are backends.
     std::uint32_t old_crashes = 0;
@@ -117,6 +123,8 @@ class ChangeJudge {
     /// Takes in what one snapshot shows.
     void update(const OldVersion& seen);
     [[nodiscard]] double failure_rate() const;
+    /// Returns how strong the evidence is that `changed` serves less than half as many of its requests (comparison.h).
+    [[nodiscard]] double evidence_against(const RequestTally& changed) const;
   };
   /// Identifies the old tasks of a backend that have one version, or all of them if the second member is nullopt.
   using OldKey = std::pair<std::string, std::optional<std::string>>;

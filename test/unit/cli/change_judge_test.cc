@@ -106,6 +106,22 @@ TEST_CASE("the judge does not count the errors that the old version had too") {
   CHECK(pair.look() == "fails most of its requests");
 }
 
+TEST_CASE("the judge blames a change that fails what a mostly failing old version has served") {
+  for (const std::uint32_t errors : {7U, 10U}) {
+    Pair pair;
+    for (int i = 0; i < 10; ++i) {
+      pair.serve(false, 10, 7);
+      pair.look();
+    }
+    pair.change();
+    pair.serve(true, 10, errors);
+    CHECK(pair.look().empty());
+    CHECK(pair.judge.suspects_a_task() == (errors == 10));
+    pair.serve(true, 50, 5 * errors);
+    CHECK(pair.look().empty() == (errors == 7));
+  }
+}
+
 TEST_CASE("the judge does not blame a change for an outage that has just begun for the old version") {
   Pair pair;
   pair.serve(false, 5000, 0);
