@@ -61,6 +61,8 @@ void visit(V& v, RenewReport& x) {
   v("moved_link", x.moved_link);
   v("link_fix", x.link_fix);
   v("fix_without_lock", x.fix_without_lock);
+  v("doubt", x.doubt);
+  v("remark", x.remark);
 }
 
 std::string stale_directory_warning(const std::string& meant, const std::string& leads_to) {

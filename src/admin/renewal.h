@@ -100,6 +100,9 @@ struct RenewReport {
   std::optional<std::string> route_fault{};
   // If `fix` ends with the guess that a lock has stopped the new worker, this is the advice without that guess.
   std::optional<std::string> fix_without_lock{};
+  // The probation has ended with this evidence against the new worker, which has decided nothing.
+  std::optional<std::string> doubt{};
+  std::optional<std::string> remark{};  // The operator should know this, whatever the result is.
 };
 
 /// Returns the warning for a task that has inherited a directory, although `meant` now leads to another one.

@@ -441,7 +441,7 @@ enum class WorkerLog : std::uint8_t {
   kWrap,     // shoal reads the worker's lines and logs each as one of its own.
 };
 
-enum class Restart : std::uint8_t { kNever, kOnFailure, kAlways };
+enum class Restart : std::uint8_t { kNever, kOnFailure, kAlways, kOnceReady };
 enum class OnHup : std::uint8_t { kRenew, kForward };
 /// WorkerRenewal says whether a new worker starts beside the old one, or after the old one has stopped.
 enum class WorkerRenewal : std::uint8_t { kAuto, kOverlap, kStopFirst };

@@ -6,6 +6,7 @@
 
 #include "base/stop_time.h"
 #include "base/token_text.h"
+#include "base/variables.h"
 #include "config/attach.h"
 #include "config/backend_roles.h"
 #include "config/checks.h"
@@ -473,6 +474,12 @@ class Loader {
     if (task.services.empty()) return;  // They cannot be read, and that is told.
     check_placeholders();
     report(check_backend_roles(out_.config));
+    // A version that no sidecar can see would get requests at once, and a failed deployment could not take them back.
+    const bool hides_tags = !out_.config.etcd.endpoints.empty() && !out_.config.gossip.enabled;
+    if (const Given* const tags = value_of("node.tags"); tags != nullptr && hides_tags &&
+        !out_.config.node.tags.empty() && out_.config.role == Role::kTask && !out_.is_given("etcd.value")) {
+      error(*tags, R"(cannot be said by a plain address in etcd; set etcd.value = "json", or "address" to do without)");
+    }
     check_routed_services(out_);
     if (!has_any) return;
     for (const ServiceKey& key : service_keys()) {
@@ -521,6 +528,11 @@ class Loader {
       }
     }
     if (!attaches) settle_worker_socket(out_);
+    // systemd would restart the whole task, which takes seconds longer than requests can wait.
+    const bool is_in_shipped_unit = !variable_in(sources_.environment, "SHOAL_UNIT_NAME").empty();
+    if (is_in_shipped_unit && !attaches && !out_.is_given("worker.restart")) {
+      out_.config.worker.restart = Restart::kOnceReady;
+    }
     if (out_.config.gossip.join.empty() && out_.config.etcd.endpoints.empty() && !out_.config.node.local) {
       warn_unset("gossip.join",
                  "this task finds no sidecar by itself and waits until another member joins it; add --join HOST, or "

@@ -9,6 +9,7 @@ task_sources = files(
   'line_log.cc',
   'load_feedback.cc',
   'long_requests.cc',
+  'page_trial.cc',
   'port_choice.cc',
   'port_review.cc',
   'probation_clock.cc',

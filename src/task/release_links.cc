@@ -92,6 +92,16 @@ std::string ReleaseLink::restoring_command() const {
   return "ln -sfn " + shell_argument(target) + " " + shell_argument(path);
 }
 
+LinkReader avoiding(const std::vector<MovedLink>& moved, const LinkReader& reader) {
+  const auto target = [&moved, &reader](const std::string& path) {
+    for (const MovedLink& link : moved) {
+      if (link.good.path == path && link.must_be_avoided(reader)) return link.good.target;
+    }
+    return reader.target(path);
+  };
+  return {target, reader.exists};
+}
+
 void ReleaseLinks::add_path(const std::string& path, const LinkReader& reader) {
   LinkWalk(reader, links_).follow({}, path, false);
 }

@@ -32,6 +32,20 @@ struct ReleaseLink {
   [[nodiscard]] std::string restoring_command() const;
 };
 
+/// A MovedLink has led to the last good release, and has then been pointed at another one.
+struct MovedLink {
+  ReleaseLink good;
+  std::string rejected;  // The link led here when a renewal failed. This is empty after a refused reload.
+
+  /// Returns true if the link still leads to the rejected release, and the good one is still there.
+  [[nodiscard]] bool must_be_avoided(const LinkReader& reader) const {
+    return !rejected.empty() && reader.resolve(good.path) == rejected && reader.exists(good.resolved);
+  }
+};
+
+/// Returns a reader for which each link that must be avoided has its good target. It refers to both arguments.
+[[nodiscard]] LinkReader avoiding(const std::vector<MovedLink>& moved, const LinkReader& reader);
+
 class ReleaseLinks {
  public:
   /// Adds the links on the way to the absolute `path`.

@@ -34,7 +34,8 @@ enum class RenewalFault : std::uint8_t {
   kUnhealthy,      // The new worker accepts connections, but has not passed worker.health.
   kNotInRotation,  // Some HAProxy has not moved to the new worker's port in time.
   kTaskStops,
-  kFailsRequests,  // The sidecars have seen the new worker fail during its probation.
+  kFailsRequests,  // The new worker has failed its route's page, or requests during its probation.
+  kInDoubt,        // The probation has ended with evidence against the new worker that decides nothing.
   kUndone,         // A command has told the task to go back to the old worker.
 };
 

@@ -8,7 +8,7 @@ namespace shoal::task {
 namespace {
 
 Note::Kind note_of_rejection(RenewalFault fault) {
-  if (fault == RenewalFault::kFailsRequests) return Note::Kind::kNewFailsRequests;
+  if (fault == RenewalFault::kFailsRequests || fault == RenewalFault::kInDoubt) return Note::Kind::kNewFailsRequests;
   if (fault == RenewalFault::kUndone) return Note::Kind::kUndone;
   return fault == RenewalFault::kUnhealthy ? Note::Kind::kNewUnhealthy : Note::Kind::kNotMoved;
 }
@@ -142,10 +142,10 @@ void Renewer::step(Instant now, const Facts& facts, SupervisorOutbox& out) {
   switch (step_) {
     case Step::kNone: return begin(now, facts.way, out);
     case Step::kStarting: return;
-    case Step::kTrial: return judge_trial(now, facts.health, out);
-    case Step::kSharing: return judge_sharing(now, out);
+    case Step::kTrial: return judge_trial(now, facts, out);
+    case Step::kSharing: return judge_sharing(now, facts.is_in_doubt, out);
     case Step::kMoving:
-    case Step::kProbation: return judge_move(now, facts.move, out);
+    case Step::kProbation: return judge_move(now, facts, out);
     case Step::kChanging: return judge_change(now, facts.holds_requests, out);
   }
 }
@@ -163,10 +163,12 @@ void Renewer::begin(Instant now, RenewalWay way, SupervisorOutbox& out) {
   supervisor_.renew(now, out);
 }
 
-void Renewer::judge_trial(Instant now, Check health, SupervisorOutbox& out) {
+void Renewer::judge_trial(Instant now, const Facts& facts, SupervisorOutbox& out) {
   const bool serves = generation_ == supervisor_.generation();
-  if (health == Check::kFailed || !supervisor_.has_ready_worker()) return reject(now, RenewalFault::kUnhealthy, out);
-  if (health == Check::kPending || now - since_ < kTrial) return;
+  if (facts.health == Check::kFailed || !supervisor_.has_ready_worker())
+    return reject(now, RenewalFault::kUnhealthy, out);
+  if (facts.page == Check::kFailed) return reject(now, RenewalFault::kFailsRequests, out);
+  if (facts.health == Check::kPending || facts.page == Check::kPending || now - since_ < kTrial) return;
   if (shares_socket()) {
     step_ = Step::kSharing;
     return;
@@ -178,13 +180,14 @@ void Renewer::judge_trial(Instant now, Check health, SupervisorOutbox& out) {
   supervisor_.on_worker_ready(now, generation_, out);
 }
 
-void Renewer::judge_sharing(Instant now, SupervisorOutbox& out) {
+void Renewer::judge_sharing(Instant now, bool is_in_doubt, SupervisorOutbox& out) {
   if (generation_ == supervisor_.generation()) {  // The old worker has died, and the new one has taken over.
     step_ = Step::kProbation;
     since_ = probation_began_at_ = now;
     return;
   }
   if (shares_socket() && !clock_.is_over(now)) return;
+  if (shares_socket() && is_in_doubt) return reject(now, RenewalFault::kInDoubt, out);
   has_shared_ = shares_socket();
   step_ = Step::kChanging;
   supervisor_.on_worker_ready(now, generation_, out);
@@ -201,7 +204,8 @@ bool Renewer::is_probation_over(Instant now) const {
   return clock_.is_over(now) || (is_wanted() && !supervisor_.has_fallback() && clock_.is_overdue(now));
 }
 
-void Renewer::judge_move(Instant now, Check move, SupervisorOutbox& out) {
+void Renewer::judge_move(Instant now, const Facts& facts, SupervisorOutbox& out) {
+  Check move = facts.move;
   if (!supervisor_.is_serving()) return reject(now, RenewalFault::kUnhealthy, out);
   // All HAProxies have stayed on the new port for a while. If a sidecar goes away now, going back would leave its
   // HAProxy without a worker.
@@ -213,6 +217,7 @@ void Renewer::judge_move(Instant now, Check move, SupervisorOutbox& out) {
   if (step_ == Step::kMoving) begin_probation(now, probation_);
   since_ = now;
   if (!is_probation_over(now)) return;
+  if (supervisor_.has_fallback() && facts.is_in_doubt) return reject(now, RenewalFault::kInDoubt, out);
   if (supervisor_.has_fallback()) supervisor_.retire_former(now, out);
   finish(RenewalFault::kNone);
 }

@@ -4,8 +4,9 @@
 //
 //   Starting   The new worker starts alongside the old worker. In a stop-first renewal, it starts after the old
 //              worker has exited.
-//   Trial      The new worker must stay alive for kTrial and pass worker.health. In a stop-first renewal, it already
-//              serves requests during this step.
+//   Trial      The new worker must stay alive for kTrial, pass worker.health, and serve its route's page
+//   (page_trial.h).
+//              In a stop-first renewal, it already serves requests during this step.
 //   Moving     If the new worker has its own port, the task announces that port and keeps the old worker as a fallback.
 //   Sharing    If both workers share a listening socket, they both serve for the probation (worker.probation).
 //   Changing   The task then drains the old worker from the shared socket.
@@ -48,10 +49,12 @@ class Renewer final {
   struct Facts {
     RenewalWay way = RenewalWay::kSameSocket;  // This is how the serving worker could be renewed now.
     Check health = Check::kPassed;             // Tells whether the worker on trial has passed worker.health.
+    Check page = Check::kPassed;               // Tells whether that worker serves the page of its route.
     Check move = Check::kPassed;               // Tells whether every HAProxy has switched to the announced port.
     bool is_former_port_idle = false;  // True if no request is in flight on the port that the HAProxies used before.
     bool holds_requests = false;       // True if every HAProxy lets requests wait while their backend is empty.
     bool fails_requests = false;       // True if the sidecars have seen the new worker fail.
+    bool is_in_doubt = false;          // True if what they have seen points against it, without deciding.
     bool is_former_needed = false;     // True if some HAProxy may have no other worker than the rejected one.
     Sight sight{};
   };
@@ -107,11 +110,11 @@ class Renewer final {
     return step_ != Step::kNone && generation == generation_;
   }
   void begin(Instant now, RenewalWay way, SupervisorOutbox& out);
-  void judge_trial(Instant now, Check health, SupervisorOutbox& out);
-  void judge_sharing(Instant now, SupervisorOutbox& out);
+  void judge_trial(Instant now, const Facts& facts, SupervisorOutbox& out);
+  void judge_sharing(Instant now, bool is_in_doubt, SupervisorOutbox& out);
   [[nodiscard]] bool is_probation_over(Instant now) const;
   void begin_probation(Instant now, Duration length);
-  void judge_move(Instant now, Check move, SupervisorOutbox& out);
+  void judge_move(Instant now, const Facts& facts, SupervisorOutbox& out);
   void judge_change(Instant now, bool holds_requests, SupervisorOutbox& out);
   void reject(Instant now, RenewalFault fault, SupervisorOutbox& out);
   void finish(RenewalFault fault, std::int32_t number = 0);

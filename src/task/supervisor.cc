@@ -302,12 +302,7 @@ void Supervisor::lose_worker(Instant now, SupervisorOutbox& out) {
 
 bool Supervisor::is_restarted_after(WorkerExit exit) const {
   if (worker_.sequel == Sequel::kRetry || always_restarts_) return true;
-  switch (options_.restart) {
-    case Restart::kNever: return false;
-    case Restart::kOnFailure: return exit.is_failure();
-    case Restart::kAlways: return true;
-  }
-  SHOAL_UNREACHABLE();
+  return policy() == Restart::kAlways || (policy() == Restart::kOnFailure && exit.is_failure());
 }
 
 // The first start shows whether the program is there at all; later it may be missing while it is being replaced.

@@ -83,6 +83,7 @@ enum class Restart : std::uint8_t {
   kNever,      // The task ends with it.
   kOnFailure,  // Unless it exited with 0.
   kAlways,
+  kOnceReady,  // This is kNever until a worker has been ready, and kOnFailure from then on.
 };
 
 class Supervisor final {
@@ -386,8 +387,12 @@ class Supervisor final {
   void give_time_after_standstill(Instant now);
   void done(SupervisorOutbox& out);
   [[nodiscard]] bool is_restarted_after(WorkerExit exit) const;
+  [[nodiscard]] Restart policy() const {
+    if (options_.restart != Restart::kOnceReady) return options_.restart;
+    return was_announced_ ? Restart::kOnFailure : Restart::kNever;
+  }
   [[nodiscard]] bool retries_starts() const {
-    return options_.restart != Restart::kNever || worker_.sequel == Sequel::kRetry || always_restarts_;
+    return policy() != Restart::kNever || worker_.sequel == Sequel::kRetry || always_restarts_;
   }
   [[nodiscard]] Duration since_stop(Instant now) const { return now - (is_stopping() ? stop_began_ : started_); }
   [[nodiscard]] std::int32_t exit_code() const;

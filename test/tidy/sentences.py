@@ -14,6 +14,7 @@ MAY_MATCH = {
     "app/haproxy/file_check.cc": "reads the output of `haproxy -c`",
     "app/haproxy/haproxy_program.cc": "reads the output of `haproxy -vv`",
     "app/proxy/haproxy/publisher.cc": "reads HAProxy's responses",
+    "app/task/state_watch.cc": "reads the header of SQLite's files",
     "certificates/acme/lego_output.cc": "reads lego's output",
     "certificates/acme/retry_after.cc": "reads lego's output",
     "certificates/certificate_intake.cc": "reads HAProxy's responses",

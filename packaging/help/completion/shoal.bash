@@ -31,7 +31,7 @@ _shoal() {
     --worker-socket) COMPREPLY=($(compgen -W "auto pass reserve reserve-close" -- "$word")); return ;;
     --worker-health-action) COMPREPLY=($(compgen -W "withdraw restart" -- "$word")); return ;;
     --worker-signal-scope) COMPREPLY=($(compgen -W "group leader" -- "$word")); return ;;
-    --restart) COMPREPLY=($(compgen -W "never on-failure always" -- "$word")); return ;;
+    --restart) COMPREPLY=($(compgen -W "never on-failure always once-ready" -- "$word")); return ;;
     --worker-on-hup) COMPREPLY=($(compgen -W "renew forward" -- "$word")); return ;;
     --worker-renewal) COMPREPLY=($(compgen -W "auto overlap stop-first" -- "$word")); return ;;
     --worker-log) COMPREPLY=($(compgen -W "inherit wrap" -- "$word")); return ;;

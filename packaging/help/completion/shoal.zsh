@@ -97,7 +97,7 @@ _shoal() {
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '--protocol[What HAProxy speaks to the worker\: h2 is for gRPC, and https for a worker with TLS.]:value:_files' \
         '--ready[Readiness check\: accept (auto), sd_notify, HTTP, TCP, a delay or a command.]:value:_files' \
-        '--restart[When to restart an exited worker instead of exiting.]:value:(never on-failure always)' \
+        '--restart[When to restart an exited worker instead of exiting; the unit shoal-task@ has once-ready.]:value:(never on-failure always once-ready)' \
         '*--route[Requests that a proxy is to send to this task'\''s backend.]:value:_files' \
         '*--route-option[What the routes need, such as sticky=true, auth=NAME, redirect_from=HOST or timeout=5m.]:value:_files' \
         '--rpc-bind[serf RPC address; requires rpc.auth_key unless on loopback.]:value:_files' \

@@ -109,6 +109,7 @@ class OneRenewal {
       case RenewState::kReloaded: return succeed(RenewResult::kReloaded, task_.report.reason);
       case RenewState::kFailed:
         task_.result = RenewResult::kFailed;
+        if (task_.report.doubt) task_.exit_code = cli::kExitTemporary;
         if (task_.report.is_undone && !explain_undoing()) return;
         // Do not fetch the worker's output during a systemd reload, because we would print it back into the same
         // journal.
@@ -314,7 +315,11 @@ class OneRenewal {
     if (report.route_fault) {
       return end(RenewResult::kUnknown, "the reload is done, but its routes are not confirmed: " + *report.route_fault);
     }
+    if (report.doubt) {
+      return end(RenewResult::kUnknown, "the new worker serves, but " + *report.doubt, cli::kExitTemporary);
+    }
     const auto add = [&note](const std::string& more) { note.append(note.empty() ? "" : "; ").append(more); };
+    if (report.remark) add(*report.remark);
     if (!report.applied.value_or("").empty()) add("changes in force: " + *report.applied);
     if (report.unapplied) add(*report.unapplied);
     end(result, note);

@@ -17,7 +17,7 @@ BeforeGate::BeforeGate(const TaskParts& task, ProcessLog& log, TaskRenewal& rene
 bool BeforeGate::start() {
   if (task_.config.worker.before.empty()) return false;
   settings_.on_preparation(false);
-  run_command(releases_.try_present());
+  run_command(releases_.choose_first());
   return true;
 }
 
@@ -104,9 +104,8 @@ config::Worker BeforeGate::on_spawn(std::uint32_t generation) {
   }
   settings_.on_start(generation, is_renewal, serving);
   if (!is_first && !is_renewal) return releases_.restart_present(generation);
-  config::Worker launch = is_prepared ? releases_.tried() : releases_.try_present();
-  if (is_first) releases_.on_passed();
-  return launch;
+  if (is_first) return is_prepared ? releases_.good() : releases_.choose_first();
+  return is_prepared ? releases_.tried() : releases_.try_present();
 }
 
 }  // namespace shoal::app

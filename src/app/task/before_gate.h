@@ -4,7 +4,7 @@
 // - The worker that follows the command gets the release that the command has run in, even if a link has moved since.
 // - With worker.before, a crashed worker is restarted from the last good release, because the command has not
 //   succeeded for whatever is in place now. While the command runs, that happens regardless of worker.restart.
-// - Without worker.before, every worker gets the release that is in place.
+// - Without worker.before, every worker gets the release that is in place, unless that has been rejected.
 //
 // The command runs when no other renewal is in progress. Requests that come meanwhile share the next run.
 #pragma once

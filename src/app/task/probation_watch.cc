@@ -12,6 +12,8 @@ namespace {
 constexpr Duration kBaselineWait = 1s;
 // While two workers accept on one socket, HAProxy counts them as one server, and each gets about half of its requests.
 constexpr double kPartOfSharedSocket = 0.5;
+// A worker counts as busy if a sidecar's report has this many requests.
+constexpr std::uint32_t kBusyRequests = 20;
 // A sidecar's report on a server's traffic reaches back at most this far.
 constexpr Duration kReportedTrafficAge = 20s;
 
@@ -25,7 +27,7 @@ void ProbationWatch::poll(bool may_have_company) {
     old_addresses_.clear();
     proven_.clear();
     trusts_peers_ = true;
-    has_baseline_ = has_seen_requests_ = lacks_spare_slot_ = false;
+    has_baseline_ = has_seen_requests_ = lacks_spare_slot_ = was_busy_ = was_reached_ = false;
     began_at_ = now;
     version_ = 0;
   }
@@ -51,6 +53,7 @@ void ProbationWatch::poll(bool may_have_company) {
       task_.services.sockets().of(ticket).given[0].bound() == task_.services.first().bound();
   if (!has_unwatched_share && std::exchange(version_, sidecars_.version()) != sidecars_.version()) read_lists();
   has_seen_requests_ = has_seen_requests_ || judge_.has_seen_requests(name);
+  was_reached_ = was_reached_ || judge_.has_been_reached(name);
   // A server that HAProxy has yet to take looks unhealthy. That is a fault of the move, which has its own time limit.
   const bool is_moving = renewer_.progress(ticket).stage == task::RenewalStage::kSwitching;
   if (is_moving && casualty() && casualty()->kind == cli::Casualty::Kind::kUnhealthy) judge_.begin_again();
@@ -66,8 +69,16 @@ bool ProbationWatch::awaits_baseline() const {
 
 task::Sight ProbationWatch::sight() const {
   task::Sight out = sidecars_.sight();
-  if (judge_.awaits_answer()) out.answer_wait = cli::ChangeJudge::kAnswerWait;
+  if (judge_.awaits_answer() || !doubt().empty()) out.answer_wait = cli::ChangeJudge::kAnswerWait;
   return out;
+}
+
+std::string ProbationWatch::doubt() const {
+  if (task_.config.worker.probation == Duration{}) return {};
+  if (ticket_ == ticket_of_new_allow_ && was_busy_ && !was_reached_) {
+    return "no request has got past the new allow, although the old worker was busy";
+  }
+  return judge_.suspects_a_task() ? "it seems to fail more of its requests than the old worker did" : "";
 }
 
 void ProbationWatch::read_lists() {
@@ -79,6 +90,10 @@ void ProbationWatch::read_lists() {
     drop_misleading_servers(snapshot);
   } else {
     for (const admin::Server& server : snapshot.servers()) old_addresses_.insert(server.address);
+    const cli::TaskTable table(snapshot);
+    for (const cli::ServerAtSidecar& own : table.row(gossip_.name()).servers) {
+      was_busy_ = was_busy_ || (own.server->traffic && own.server->traffic->requests >= kBusyRequests);
+    }
     has_baseline_ = !snapshot.sidecars.empty() && !awaits_baseline();
   }
   judge_.on_snapshot(task_.loop.now(), snapshot);

@@ -27,10 +27,15 @@ class ProbationWatch {
   void poll(bool may_have_company);
   /// Call this on learning that other tasks fail with the new version. What they have excused so far is forgotten.
   void distrust_peers();
+  /// Call this if the next renewal comes with a new `allow`, which may keep all clients from the worker.
+  void on_new_allow() { ticket_of_new_allow_ = task_.supervisor.next_generation(); }
   /// Returns true while the renewal should wait to begin, because the old worker's traffic is not known yet.
   [[nodiscard]] bool awaits_baseline() const;
   /// Returns what is wrong with the new worker, if anything.
   [[nodiscard]] const std::optional<cli::Casualty>& casualty() const { return judge_.casualty(); }
+  /// Returns the evidence against the new worker that has decided nothing so far, or an empty string.
+  [[nodiscard]] std::string doubt() const;
+  [[nodiscard]] bool fails_as_before() const { return !casualty() && doubt().empty() && judge_.sees_mostly_errors(); }
   /// Returns what the task has seen of the HAProxies and of the new worker's answers.
   [[nodiscard]] task::Sight sight() const;
   /// Returns true if the new worker has been seen to finish a request, or may have done so on a shared socket.
@@ -51,6 +56,7 @@ class ProbationWatch {
   const GossipDriver& gossip_;
   cli::ChangeJudge judge_;
   std::uint32_t ticket_ = 0;  // This identifies the renewal that is being watched.
+  std::uint32_t ticket_of_new_allow_ = 0;
   Instant began_at_{};
   std::uint32_t last_exposed_ = 0;  // This is the last new worker that could get requests.
   Instant last_exposed_at_{};
@@ -59,6 +65,8 @@ class ProbationWatch {
   bool trusts_peers_ = true;
   bool has_seen_requests_ = false;
   bool lacks_spare_slot_ = false;
+  bool was_busy_ = false;                // True if the old worker had enough requests for a probation to expect some.
+  bool was_reached_ = false;             // True if any request has reached the new worker.
   std::set<std::string> old_addresses_;  // These servers existed before the new worker got requests.
   std::set<std::string> proven_;         // These servers of other tasks have been seen to serve most of their requests.
 };

@@ -50,6 +50,7 @@ std::string renewal_fault_text(const task::RenewalProgress& progress, const conf
     case Fault::kNotInRotation: return "HAProxy did not take the new worker into rotation";
     case Fault::kTaskStops: return std::string(admin::kTaskIsStopping);
     case Fault::kFailsRequests: return "the new worker failed its probation";
+    case Fault::kInDoubt: return "the new worker has not shown that it works";
     case Fault::kUndone: return "a command has undone the renewal, because this or another renewed task failed";
     case Fault::kNone: break;
   }
@@ -85,6 +86,7 @@ admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std:
             "run `shoal drain NAME --wait`, restart the server yourself, and run `shoal ready NAME`"};
   }
   if (request.action == RenewAction::kCheck) {
+    task_.look_at_state();
     return {.state = RenewState::kPossible,
             .backends = backends_tag_of(config_.task),
             .lacks_hold = task_.lacks_hold() ? std::optional(true) : std::nullopt,
@@ -260,7 +262,7 @@ void RenewHandler::on_before_failed(std::uint32_t run, const BeforeCommand::Resu
   reject(ended_.back());
 }
 
-void RenewHandler::reject(Ended& ended) {
+bool RenewHandler::reject(Ended& ended) {
   was_kept_out_ = false;
   admin::RenewReport& report = ended.report;
   const std::string keys = task_.settings.on_rejected(report.reason);
@@ -269,12 +271,17 @@ void RenewHandler::reject(Ended& ended) {
                        ", but a restart would apply them, so undo them in the files too";
   task_.releases.on_rejected(ended.generation, !keys.empty());
   task_.releases.describe(report);
+  return !keys.empty();
 }
 
 void RenewHandler::on_ended(const task::RenewalProgress& progress, const status::WorkerTrouble& trouble) {
   if (ended_.size() == kRenewReportsKept) ended_.erase(ended_.begin());
   ended_.push_back({progress.generation, {admin::RenewState::kRenewed}});
   admin::RenewReport& report = ended_.back().report;
+  if (const std::string remark = task_.remark(); !remark.empty()) {
+    report.remark = remark;
+    log_.info("a remark on the renewal", {{"generation", progress.generation}, {"reason", remark}});
+  }
   if (progress.stage == task::RenewalStage::kDone) {
     for (std::size_t i = 0; i < config_.task.services.size(); ++i) report.ports.push_back(task_.port(i));
     report.probation_ms = to_ms(config_.worker.probation);
@@ -284,6 +291,7 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
       report.is_untested = true;
       log_.info("no request has tested the new worker", {{"generation", progress.generation}});
     }
+    if (const std::string doubt = task_.doubt(); !doubt.empty()) report.doubt = doubt;
     task_.settings.on_passed();
     task_.releases.on_passed();
     task_.releases.describe(report);
@@ -297,13 +305,18 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   if (!trouble.seen.empty()) report.reason.append(fails_requests ? ": it " : ": ").append(trouble.seen);
   report.fix = trouble.fix;
   if (progress.fault == task::RenewalFault::kUndone) report.is_undone = true;
+  if (progress.fault == task::RenewalFault::kInDoubt) {
+    report.doubt = trouble.seen;
+    report.fix = "if the change is meant to do that, repeat it";
+  }
   const bool still_runs = fails_requests || progress.fault == task::RenewalFault::kUnhealthy ||
                           progress.fault == task::RenewalFault::kNotInRotation;
-  if (!progress.old_serves && !report.is_undone && !config_.worker.before.empty() && !task_.is_stopping()) {
+  const bool has_other_settings = reject(ended_.back());
+  const bool can_go_back = !config_.worker.before.empty() || has_other_settings || task_.releases.avoids_a_link();
+  if (!progress.old_serves && !report.is_undone && can_go_back && !task_.is_stopping()) {
     report.restarts_good_release = true;
     if (still_runs) task_.replace_worker(progress.generation);
   }
-  reject(ended_.back());
   was_kept_out_ = progress.fault == task::RenewalFault::kNotInRotation;
   // Without an old worker to go back to, the supervisor has logged nothing.
   if (fails_requests && !progress.old_serves) {
@@ -316,7 +329,7 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
     report.fix.append("if a lock or a pid file keeps the application from running twice, restart the task with ");
     report.fix.append("worker.renewal = \"stop-first\"");
   }
-  if (progress.fault != task::RenewalFault::kNotExecutable) report.output = task_.last_output();
+  if (progress.fault != task::RenewalFault::kNotExecutable && !report.doubt) report.output = task_.last_output();
 }
 
 }  // namespace shoal::app

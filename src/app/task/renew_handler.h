@@ -41,6 +41,9 @@ class RenewHandler {
     std::function<bool()> needs_new_port;
     std::function<bool()> awaits_sidecars;  // See TaskRenewal::awaits_sidecars.
     std::function<bool()> has_seen_requests;
+    std::function<std::string()> doubt;  // These three are methods of TaskRenewal.
+    std::function<std::string()> remark;
+    std::function<void()> look_at_state;
     std::function<std::uint32_t()> crashes;
     WorkerSettings& settings;
     TaskReload& reload;
@@ -95,7 +98,8 @@ class RenewHandler {
   [[nodiscard]] admin::RenewReport report_on(std::uint32_t generation) const;
   [[nodiscard]] admin::RenewReport report_on_run(std::uint32_t run) const;
   void take_back(Request& request);
-  void reject(Ended& ended);
+  /// Returns true if changed settings have been undone.
+  bool reject(Ended& ended);
   /// Adds how far the HAProxies have followed the task back to its old worker.
   [[nodiscard]] admin::RenewReport with_way_back(const Ended& ended) const;
 

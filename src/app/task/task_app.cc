@@ -376,6 +376,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     close_ports();
     if (generation == refusal_.generation) return;
     releases_.on_worker_ready(generation);
+    state_.on_ready_or_gone(generation);
     drive_supervisor([&](Instant) { renewal_.on_worker_ready(generation, supervisor_out_); });
     if (statements_.is_stopped(0)) on_stopped_or_continued();  // Right after it accepted.
   }
@@ -416,6 +417,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   void on_worker_gone(std::uint32_t generation) override {
+    state_.on_ready_or_gone(generation);
     drive_supervisor([&](Instant now) { supervisor_.on_worker_gone(now, generation, supervisor_out_); });
     renewal_.on_worker_gone(generation);
   }
@@ -526,7 +528,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void carry_out(const task::SupervisorEffect& effect) {
     if (failure_trace_.on_effect(effect)) gossip_.set_tags(tags(state_tag_));
     if (const auto* spawn = std::get_if<task::SpawnWorker>(&effect)) {
-      workers_->set_launch(before_.on_spawn(spawn->generation));
+      const config::Worker launch = before_.on_spawn(spawn->generation);
+      if (!config_.task.attach) state_.on_spawn(spawn->generation, launch);
+      workers_->set_launch(launch);
       refusal_ = {};
       closer_.hurry();
       workers_->start(spawn->generation, services_.sockets(), gossip_.advertise().addr,
@@ -612,6 +616,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             .needs_new_port = [this] { return renewal_.needs_new_port(); },
             .awaits_sidecars = [this] { return renewal_.awaits_sidecars(); },
             .has_seen_requests = [this] { return renewal_.has_seen_requests(); },
+            .doubt = [this] { return renewal_.doubt(); },
+            .remark = [this] { return renewal_.remark(); },
+            .look_at_state = [this] { renewal_.look_at_state(); },
             .crashes = [this] { return crashes_; },
             .settings = worker_settings_,
             .reload = reload_,
@@ -630,7 +637,23 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     return supervisor_.is_renewing() || renewal_.renewer().is_renewing() || before_.is_busy();
   }
 
+  /// Ends a new worker that has had no request, if the old one has begun to keep its state in a file meanwhile. It gets
+  /// SIGKILL, because it could save its outdated state on the stop signal. Returns true until it has exited.
+  bool refuse_outdated_worker() {
+    const std::uint32_t generation = renewal_.renewer().on_trial();
+    if (generation == 0 || renewal_.renewer().is_exposed()) return false;
+    if (generation == refusal_.generation) return true;
+    const std::string file = config_.worker.renewal == config::WorkerRenewal::kAuto ? state_.find_lasting_file() : "";
+    if (file.empty()) return false;
+    refusal_ = {generation,
+                {"the old worker has written " + file + " since the new one may have read it",
+                 "renew or reload again; the old worker is then stopped first"}};
+    workers_->signal(generation, SIGKILL, true);
+    return true;
+  }
+
   void step_renewal() {
+    if (refuse_outdated_worker()) return;
     drive_supervisor([this](Instant) { renewal_.step(supervisor_out_); });
   }
 
@@ -825,14 +848,18 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskStatements statements_{parts_};
   TaskDrain drain_{parts_};
   TaskDeparture departure_{parts_, statements_, drain_};
-  TaskRenewal renewal_{parts_, drain_, {control_.queries(), gossip_}, [this] { step_renewal(); }};
+  TaskRecord record_{config_, log_};
+  StateWatch state_{record_};
   WorkerSettings worker_settings_{settings_, log_};
-  WorkerReleases releases_{config_, log_};
+  TaskRenewal renewal_{parts_,           drain_, {control_.queries(), gossip_},
+                       worker_settings_, state_, [this] { step_renewal(); }};
+  WorkerReleases releases_{config_, log_, record_};
   BeforeGate before_{parts_, process_log_, renewal_, worker_settings_, releases_, before_handler()};
   TimeLimits limits_{config_, supervisor_};
-  TaskReload reload_{parts_,
-                     {settings_, worker_settings_, releases_, gossip_, control_, closer_,
-                      [this] { return is_renewing(); }, [this] { return wish_ != announce::Wish::kNone; }}};
+  TaskReload reload_{
+      parts_,
+      {settings_, worker_settings_, releases_, gossip_, control_, closer_, [this] { return is_renewing(); },
+       [this] { renewal_.on_new_allow(); }, [this] { return wish_ != announce::Wish::kNone; }}};
   RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.
@@ -848,7 +875,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   } health_news_;
   std::uint32_t to_replace_ = 0;  // settle() restarts the rejected worker of this generation. 0 means none.
   struct Refusal {
-    std::uint32_t generation = 0;  // This is 0 unless the newest worker was ended because of an open port.
+    std::uint32_t generation = 0;  // This is 0 unless the newest worker was ended by the task.
     status::WorkerTrouble trouble{};
   } refusal_;
   bool is_refused_ = false;  // True if the task stops because of an open port.

@@ -1,6 +1,7 @@
 #include "app/task/task_reload.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "app/common/host_proxy.h"
@@ -29,6 +30,22 @@ bool has_new_protection(const RouteChange::Backends& wanted, const RouteChange::
     if (i >= serving.size() || signature(wanted[i].routes) != signature(serving[i].routes)) return true;
   }
   return false;
+}
+
+/// A new `auth` is not judged in this way, because it is meant to stop all clients until they have logged in.
+bool has_new_allow(const RouteChange::Backends& wanted, const RouteChange::Backends& before) {
+  const auto lists_of = [](const RouteChange::Backends& backends) {
+    std::set<std::string> lists = {"", std::string(route::kOff)};
+    for (const config::TaskBackend& backend : backends) {
+      const route::Claims claims = claims_of(backend.routes);
+      lists.insert(claims.shared.value_of(route::kAllow));
+      for (const route::ClaimedRoute& claimed : claims.routes) lists.insert(claimed.options.value_of(route::kAllow));
+    }
+    return lists;
+  };
+  const std::set<std::string> known = lists_of(before);
+  const std::set<std::string> lists = lists_of(wanted);
+  return !std::includes(known.begin(), known.end(), lists.begin(), lists.end());
 }
 
 bool locks_all_clients_out(const RouteChange::Backends& wanted, const RouteChange::Backends& serving) {
@@ -240,6 +257,7 @@ void TaskReload::on_route_fault(const std::string& fault) {
 void TaskReload::apply() {
   if (wanted_.errors.empty()) {
     result_.applied = changes_between(task_.file.in_force(), wanted_).taken;
+    if (requests_.front().renews && has_new_allow(proposed_, last_read_)) task_.on_new_allow();
     last_read_ = proposed_;
     if (task_.gossip.trust() != nullptr) next_token_ = variable_in(wanted_.config.worker.inherited, kNextTokenVariable);
     describe_variables();

@@ -45,7 +45,8 @@ class TaskReload {
     GossipControl& control;
     const PortCloser& closer;
     std::function<bool()> is_renewing;
-    std::function<bool()> is_held_out;  // True if an operator keeps the task out of rotation.
+    std::function<void()> on_new_allow;  // The renewal that follows has a list for `allow` for the first time.
+    std::function<bool()> is_held_out;   // True if an operator keeps the task out of rotation.
   };
 
   TaskReload(const TaskParts& parts, Task task);

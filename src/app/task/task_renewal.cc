@@ -21,9 +21,11 @@ constexpr std::size_t kKeptPortsMax = 8;
 }  // namespace
 
 TaskRenewal::TaskRenewal(const TaskParts& task, TaskDrain& drain, SidecarPoll::Cluster cluster,
-                         std::function<void()> on_due)
+                         const WorkerSettings& settings, StateWatch& state, std::function<void()> on_due)
     : task_(task),
       drain_(drain),
+      settings_(settings),
+      state_(state),
       renewer_(task.supervisor, task.config.worker.probation),
       sidecars_(task, cluster),
       probation_(task, renewer_, sidecars_, cluster.gossip),
@@ -32,8 +34,9 @@ TaskRenewal::TaskRenewal(const TaskParts& task, TaskDrain& drain, SidecarPoll::C
 
 void TaskRenewal::step(task::SupervisorOutbox& out) {
   using Check = task::Renewer::Check;
+  if (renewer_.is_wanted()) look_at_state();
   poll_sidecars();
-  if (probation_.awaits_baseline() && task_.supervisor.can_renew()) return;
+  if (!poll_pages() || (probation_.awaits_baseline() && task_.supervisor.can_renew())) return;
   if (task_.supervisor.has_fallback() && has_unhealthy_service() && on_unhealthy(out)) return;
   if (needs_roll_call() && roll_call_.readers() == Readers::kUnasked) return task_.etcd.call_roll(roll_call_);
   if (needs_roll_call() && roll_call_.readers() == Readers::kNone && !sidecars_.has_haproxies()) return;
@@ -49,18 +52,64 @@ void TaskRenewal::step(task::SupervisorOutbox& out) {
     if (!absence.empty()) move = {announce::MoveStage::kMoving, absence};
   }
   move_obstacle_ = move.reason;
+  const PageCheck* const page = open_page();
   renewer_.step(task_.loop.now(),
                 {.way = way(),
                  .health = open_check() != nullptr ? open_check()->result() : Check::kPassed,
+                 .page = page == nullptr                                              ? Check::kPassed
+                         : page->trial().result() == task::PageTrial::Result::kFailed ? Check::kFailed
+                                                                                      : Check::kPending,
                  .move = move.stage == announce::MoveStage::kBlocked  ? Check::kFailed
                          : move.stage == announce::MoveStage::kMoving ? Check::kPending
                                                                       : Check::kPassed,
                  .is_former_port_idle = is_former_port_idle(move.stage),
                  .holds_requests = task_.announcements.holds_requests(),
                  .fails_requests = probation_.casualty().has_value(),
+                 .is_in_doubt = !probation_.doubt().empty(),
                  .is_former_needed = witness_.needs_rejected_worker(),
                  .sight = probation_.sight()},
                 out);
+}
+
+void TaskRenewal::look_at_state() {
+  const bool has_begun = renewer_.current_ticket() != 0 && renewer_.current_ticket() == task_.supervisor.generation();
+  if (!task_.supervisor.can_renew() || has_begun) return;
+  task_.services.sockets().set_keeps_state(false);
+  const bool would_overlap = task_.config.worker.renewal == config::WorkerRenewal::kAuto &&
+                             task_.services.renewal_way() != task::RenewalWay::kStopFirst;
+  state_file_ = would_overlap ? state_.find_file() : "";
+  task_.services.sockets().set_keeps_state(!state_file_.empty());
+}
+
+bool TaskRenewal::poll_pages() {
+  const std::uint32_t ticket = renewer_.current_ticket();
+  const bool may_begin = ticket == task_.supervisor.next_generation() && task_.supervisor.can_renew();
+  if (may_begin && std::exchange(pages_ticket_, ticket) != ticket && task_.config.worker.probation > Duration{}) {
+    for (std::size_t i = 0; i < task_.services.size(); ++i) {
+      if (i == pages_.size()) pages_.push_back(std::make_unique<PageCheck>(task_, i));
+      pages_[i]->begin(settings_.of(task_.supervisor.generation()).config);
+    }
+  }
+  if (ticket == 0 || ticket != pages_ticket_) return true;
+  for (const auto& page : pages_) page->poll();
+  const auto awaits_baseline = [](const auto& page) { return page->trial().awaits_baseline(); };
+  return !may_begin || std::none_of(pages_.begin(), pages_.end(), awaits_baseline);
+}
+
+const PageCheck* TaskRenewal::open_page() const {
+  for (const auto result : {task::PageTrial::Result::kFailed, task::PageTrial::Result::kPending}) {
+    for (const auto& page : pages_) {
+      if (page->trial().result() == result) return page.get();
+    }
+  }
+  return nullptr;
+}
+
+std::string TaskRenewal::remark() const {
+  std::string out = probation_.fails_as_before() ? "most of its requests fail, as they did before" : "";
+  if (state_file_.empty()) return out;
+  return out + (out.empty() ? "" : "; ") + "the old worker was stopped first, because it writes " + state_file_ +
+         " (if two workers can share that file, set worker.renewal = \"overlap\")";
 }
 
 void TaskRenewal::poll_sidecars() {
@@ -146,6 +195,7 @@ bool TaskRenewal::is_former_port_idle(announce::MoveStage stage) {
 }
 
 void TaskRenewal::on_sighup(task::SupervisorOutbox& out) {
+  look_at_state();
   const bool has_probation = task_.config.worker.probation > Duration{};
   if (!has_probation && task_.services.first().is_passed() && way() != task::RenewalWay::kStopFirst)
     return task_.supervisor.renew(task_.loop.now(), out);
@@ -211,6 +261,7 @@ void TaskRenewal::follow(const task::SupervisorOutbox& out) {
   witness_.follow();
   if (!needs_sidecars()) sidecars_.stop();
   if (!renewer_.is_renewing()) may_have_company_ = keeps_port_ = false;
+  if (!renewer_.is_renewing()) pages_ticket_ = 0;
   const task::RenewalStage stage = renewer_.progress(renewer_.current_ticket()).stage;
   if (stage == task::RenewalStage::kStarting) health_fault_.clear();
   if (stage == task::RenewalStage::kStarting || stage == task::RenewalStage::kSwitching)
@@ -233,6 +284,13 @@ void TaskRenewal::follow(const task::SupervisorOutbox& out) {
       checks_.push_back(std::make_unique<TrialCheck>(task_.loop, task_.config, i, task_.workers.new_checks()));
     on_trial_ != 0 ? checks_[i]->start((task_.workers.accepts(on_trial_) >> i & 1U) != 0) : checks_[i]->stop();
   }
+  const bool is_beside = on_trial_ == task_.supervisor.newcomer();
+  for (std::size_t i = 0; i < pages_.size() && on_trial_ != 0; ++i) {
+    // A request to a shared socket may reach either worker.
+    const bool is_shared = is_beside && task_.services.port_of(on_trial_, i) == task_.services.port(i);
+    const bool can_ask = on_trial_ == pages_ticket_ && !is_shared && (task_.workers.accepts(on_trial_) >> i & 1U) != 0;
+    can_ask ? pages_[i]->on_new_worker_ready(is_beside) : pages_[i]->end();
+  }
 }
 
 const TrialCheck* TaskRenewal::open_check() const {
@@ -245,6 +303,8 @@ const TrialCheck* TaskRenewal::open_check() const {
 status::WorkerTrouble TaskRenewal::trouble_of(const task::RenewalProgress& outcome) const {
   using Fault = task::RenewalFault;
   if (outcome.fault == Fault::kFailsRequests && probation_.casualty()) return {probation_.casualty()->what, {}};
+  if (outcome.fault == Fault::kFailsRequests && open_page() != nullptr) return {open_page()->failure(), {}};
+  if (outcome.fault == Fault::kInDoubt) return {doubt(), {}};
   if (outcome.fault == Fault::kUnhealthy && !health_fault_.empty()) return {health_fault_, {}};
   if (outcome.fault == Fault::kExited && outcome.has_passed_trial) return {};
   if (outcome.fault == Fault::kExited || outcome.fault == Fault::kNotReady) return task_.workers.trouble();

@@ -10,12 +10,15 @@
 #include <vector>
 
 #include "app/task/move_guard.h"
+#include "app/task/page_check.h"
 #include "app/task/port_witness.h"
 #include "app/task/probation_watch.h"
 #include "app/task/sidecar_poll.h"
+#include "app/task/state_watch.h"
 #include "app/task/task_drain.h"
 #include "app/task/task_parts.h"
 #include "app/task/trial_check.h"
+#include "app/task/worker_settings.h"
 #include "etcd/roll_call.h"
 #include "status/task/worker_advice.h"
 #include "task/renewer.h"
@@ -26,7 +29,8 @@ class TaskRenewal {
  public:
   /// `on_due` is called periodically during a renewal. It must call step(), and execute the actions that step() puts in
   /// `out`.
-  TaskRenewal(const TaskParts& task, TaskDrain& drain, SidecarPoll::Cluster cluster, std::function<void()> on_due);
+  TaskRenewal(const TaskParts& task, TaskDrain& drain, SidecarPoll::Cluster cluster, const WorkerSettings& settings,
+              StateWatch& state, std::function<void()> on_due);
 
   [[nodiscard]] task::Renewer& renewer() { return renewer_; }
   void step(task::SupervisorOutbox& out);
@@ -35,6 +39,10 @@ class TaskRenewal {
   void note_sighup();
   /// Call this before a service manager's reload requests a renewal. Such a reload may reach many tasks at once.
   void on_reload() { may_have_company_ = true; }
+  /// Call this before the renewal of a reload that has brought a new `allow`.
+  void on_new_allow() { probation_.on_new_allow(); }
+  /// Finds out whether the serving worker must be stopped first because of its state.
+  void look_at_state();
   /// Takes back a request for a renewal, and returns true, if that renewal has not begun.
   [[nodiscard]] bool withdraw(std::uint32_t ticket);
   /// Goes back to the old worker if that is possible. A command asks for this when another task has failed.
@@ -64,6 +72,10 @@ class TaskRenewal {
     return generation == renewer_.current_ticket() || generation == task_.supervisor.newcomer();
   }
   [[nodiscard]] bool has_seen_requests() const { return probation_.has_seen_requests(); }
+  /// Returns the evidence against the new worker that has decided nothing, or an empty string.
+  [[nodiscard]] std::string doubt() const { return probation_.doubt(); }
+  /// Returns what the operator should know about the renewal that has just ended, or an empty string.
+  [[nodiscard]] std::string remark() const;
   /// Returns how much of task.warm_up the serving worker of a renewal has yet to run.
   [[nodiscard]] Duration warm_up_left() const;
   /// Returns the supervisor state to show in health and status reports. While a renewal stops the old worker, kEnding
@@ -72,6 +84,10 @@ class TaskRenewal {
 
  private:
   void poll_sidecars();
+  /// Returns false while the renewal must wait for the old worker's page.
+  [[nodiscard]] bool poll_pages();
+  /// Returns the check that has failed, or else one that is pending, or null.
+  [[nodiscard]] const PageCheck* open_page() const;
   [[nodiscard]] bool needs_sidecars() const;
   [[nodiscard]] task::RenewalWay way() const;
   /// Returns true if a renewal is about to start the new worker on a different port, and must first ask the sidecars
@@ -87,6 +103,8 @@ class TaskRenewal {
 
   const TaskParts& task_;
   TaskDrain& drain_;
+  const WorkerSettings& settings_;
+  StateWatch& state_;
   task::Renewer renewer_;
   SidecarPoll sidecars_;
   ProbationWatch probation_;
@@ -100,6 +118,9 @@ class TaskRenewal {
   MoveGuard move_guard_{task_.haproxies};
   reactor::Timer timer_;
   std::vector<std::unique_ptr<TrialCheck>> checks_;  // This holds one health check per service, created on first use.
+  std::vector<std::unique_ptr<PageCheck>> pages_;    // This does the same for the routes' pages.
+  std::string state_file_;          // The old worker is stopped first because of this file, unless it is empty.
+  std::uint32_t pages_ticket_ = 0;  // `pages_` belong to this renewal.
   std::uint32_t newest_served_ = 0;
   std::uint32_t on_trial_ = 0;
   std::string move_obstacle_;

@@ -11,6 +11,7 @@ task::Restart restart_of(config::Restart restart) {
   switch (restart) {
     case config::Restart::kNever: return task::Restart::kNever;
     case config::Restart::kOnFailure: return task::Restart::kOnFailure;
+    case config::Restart::kOnceReady: return task::Restart::kOnceReady;
     case config::Restart::kAlways: return task::Restart::kAlways;
   }
   SHOAL_UNREACHABLE();

@@ -76,6 +76,8 @@ class ServicePorts {
   [[nodiscard]] const GenerationPorts& of(std::uint32_t generation) const { return all_[index_of(generation)]; }
   [[nodiscard]] const GenerationPorts& serving() const { return of(serving_); }
   [[nodiscard]] task::RenewalWay renewal_way() const;
+  /// A worker that keeps its state in a file is stopped first, unless worker.renewal says otherwise.
+  void set_keeps_state(bool keeps_state) { keeps_state_ = keeps_state; }
   [[nodiscard]] std::vector<std::uint32_t> generations() const;
   /// Returns each port once. The serving generation's ports count even after its exit, since the next one may take
   /// them.
@@ -127,6 +129,7 @@ class ServicePorts {
   std::map<std::uint16_t, std::vector<Decoy>> decoys_;
   std::uint32_t serving_ = 0;
   bool may_pass_again_ = true;
+  bool keeps_state_ = false;
 };
 
 }  // namespace shoal::app

@@ -79,7 +79,13 @@ void WorkerProbe::point_at(std::size_t target) {
   target_index_ = target;
   target_ = targets_[target];
   request_ = "GET " + path_ + " HTTP/1.1\r\nHost: " + (host_.empty() ? std::string(to_text(target_).view()) : host_) +
-             "\r\nUser-Agent: shoal\r\nAccept: */*\r\nConnection: close\r\n\r\n";
+             "\r\nUser-Agent: shoal\r\nAccept: */*\r\n" + headers_ + "Connection: close\r\n\r\n";
+}
+
+void WorkerProbe::set_request(std::string path, std::string host, std::string headers) {
+  path_ = std::move(path);
+  host_ = std::move(host);
+  headers_ = std::move(headers);
 }
 
 void WorkerProbe::connect() {

@@ -38,6 +38,8 @@ class WorkerProbe final : private reactor::StreamHandler {
   /// listens there `advertised`, at which a worker that binds the port itself may listen alone. `other_port`: not 0
   /// for another port than the listener's, which may also be bound to loopback alone.
   void aim(const Endpoint& listener, const IpAddress& advertised = {}, std::uint16_t other_port = 0);
+  /// Replaces the path and the Host header, and adds these lines of headers. It takes effect at the next `aim`.
+  void set_request(std::string path, std::string host, std::string headers);
   /// Sets whether the next GETs use TLS. Any certificate is accepted, because the peer is the task's own worker.
   void use_tls(bool uses_tls) { uses_tls_ = uses_tls; }
   /// Each new connection is signed if `is_gated` then returns true, so that it passes the PortGate.
@@ -93,6 +95,7 @@ class WorkerProbe final : private reactor::StreamHandler {
   reactor::Loop& loop_;
   std::string path_;
   std::string host_;
+  std::string headers_;
   Handler handler_;
   std::function<bool()> is_gated_;
   reactor::StreamPool pool_;

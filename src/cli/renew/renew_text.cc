@@ -86,6 +86,7 @@ void tell_renewal_problem(const TaskRenewal& task, std::vector<std::string>& lin
     lines.push_back("put the link back: " + *report.link_fix);
   }
   if (task.result != RenewResult::kFailed) return;
+  if (report.remark) lines.push_back(task.name + ": " + *report.remark);
   if (report.unapplied) lines.push_back(task.name + ": " + *report.unapplied);
   if (report.route_fault) lines.push_back(task.name + ": its routes are not confirmed: " + *report.route_fault);
   if (report.unconfirmed) {

@@ -10,6 +10,7 @@ FILE has a JSON object, which is read once at the start, as a program would be:
     sick_after   Answer /health with 503 after this many seconds.
     status       Answer all other requests with this status.
     fail_after   Answer all other requests with 500 after this many seconds, or once a file with this path exists.
+    cold_for     Answer all other requests with 500 for this many seconds.
     hangs        Answer no other request.
 The path /broken always gets 500. The worker accepts on descriptor 3 if it has one, and binds $PORT otherwise.
 """
@@ -37,7 +38,8 @@ class Answer(http.server.BaseHTTPRequestHandler):
             status = 503 if is_due("sick_after") else 200
         else:
             time.sleep(60 if PLAN.get("hangs") else 0)
-            status = 500 if self.path == "/broken" or is_due("fail_after") else PLAN.get("status", 200)
+            is_cold = "cold_for" in PLAN and not is_due("cold_for")
+            status = 500 if self.path == "/broken" or is_due("fail_after") or is_cold else PLAN.get("status", 200)
         self.send_response(status)
         self.send_header("X-Worker", f"{NAME} {PLAN['version']}")
         self.send_header("Content-Length", "0")

@@ -30,7 +30,8 @@ class Site:
         own = {"worker": {"command": command, "socket": "reserve", "log": "wrap"}, "log": {"level": "info"}}
         settings = merged(merged(own, self._more), more)
         # An older shoal ignores an unknown variable, but refuses an unknown key in its file.
-        env = {"SHOAL_WORKER_PROBATION": settings["worker"].pop("probation", "")}
+        env = {"SHOAL_WORKER_PROBATION": settings["worker"].pop("probation", ""),
+               "XDG_CACHE_HOME": self.scene.path(f"{name}.cache")}
         return self.scene.task(self._seeds, name, more=settings, start=False, env=env)
 
     def install(self, version, **plan):

@@ -10,6 +10,7 @@ unit_task_sources = files(
   'line_log_test.cc',
   'load_feedback_test.cc',
   'long_requests_test.cc',
+  'page_trial_test.cc',
   'port_choice_test.cc',
   'port_review_test.cc',
   'readiness_test.cc',

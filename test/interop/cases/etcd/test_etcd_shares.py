@@ -190,7 +190,10 @@ def test_rules_in_etcd_need_a_permission_of_their_own(scene):
     tasks[0].command("share", POOL, "version=v2", "0%")
     check_share(0, sidecar)
 
-    plain = scene.task((), "plain", more=merged(writer, {"node": {"tags": {"version": "v3"}}}))
+    tagged = merged(writer, {"node": {"tags": {"version": "v3"}}})
+    unsaid = scene.task((), "unsaid", more=tagged, start=False).start(wait=False)
+    check(unsaid.program.wait(15) == 78 and "cannot be said" in unsaid.log.text(), "a task starts with hidden tags")
+    plain = scene.task((), "plain", more=merged(tagged, {"etcd": {"value": "address"}}))
     plain.log.wait_for("no sidecar sees this task's tags", 15)
     _, said = run(tasks[0], "share", POOL, "version=v3", "0%")
     check('etcd.value = "json"' in said, said)

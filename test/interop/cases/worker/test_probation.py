@@ -150,9 +150,10 @@ def test_a_task_that_dies_after_its_probation_stops_the_command_and_undoes_the_n
 def test_an_untested_task_that_fails_its_sticky_clients_is_put_into_maintenance(scene):
     site = Site(scene, "a", {**SHORT, "task": {"route": ["test"], "route_option": ["sticky=true"]}})
     site.proxy.wait_serving(site.task("b", {"worker": {"probation": "30s"}}).start())
-    site.install("v2", status=500)
+    site.install("v2", fail_after=scene.path("fail"))
     command = begin(site.proxy, "renew", "--backend", POOL)
     await_probation(command, "b")
+    pathlib.Path(scene.path("fail")).touch()
     with StickyClient(site.proxy.http_port, first="a v2") as client:
         end(command, 1, ["has put it into maintenance", "`shoal ready a`"])
         client.wait_for("b v1")

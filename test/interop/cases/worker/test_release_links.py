@@ -5,7 +5,7 @@ import subprocess
 from rig import check, test
 from rig.cli.commands import ask, end, run
 from rig.probation import Site, reload
-from rig.releases import Releases, crash, status_of
+from rig.releases import Releases, crash
 
 QUICK = {"worker": {"probation": "0s"}}
 
@@ -14,7 +14,8 @@ QUICK = {"worker": {"probation": "0s"}}
 def test_a_link_to_a_rejected_release_is_reported_until_it_is_put_back(scene):
     web = Releases(Site(scene, "", QUICK))
     fix = f"ln -sfn releases/v1 {web.link}"
-    rejected = f"{web.link} points at the rejected release {web.path('v2')}, so the next crash or reboot starts it"
+    rejected = f"{web.link} points at the rejected release {web.path('v2')}, which the task starts only for another"
+    rejected += " renewal or reload"
     for plan, folder in (("plan", web.link), ("plan", web.link / "app"), (web.link / "plan", web.folder)):
         web.ship("v1")
         task = web.serve(plan, dir=str(folder), restart="always")
@@ -30,12 +31,9 @@ def test_a_link_to_a_rejected_release_is_reported_until_it_is_put_back(scene):
         check_reports(f"points at the untried release {web.path('v3')}")
         web.ship("v2")
         crash(task)
-        web.site.expect("a v2")
+        web.site.expect("a v1")
         check_reports(rejected)
         subprocess.run(fix, shell=True, check=True)
-        check(status_of(task)["failed_renewal"] and not status_of(task).get("moved_link"), "v2 still serves")
-        crash(task)
-        web.site.expect("a v1")
         check_reports("")
         web.ship("v2", crash_after=0.5)
         report, = json.loads(run(task, "renew -o json", 1))["tasks"]
