@@ -234,7 +234,10 @@ class ConfigText : private ConfigLines {
     if (!has_keyword(lines_for(lines_, "global"), "chroot") && !has_keyword(lines_for(lines_, "sections"), "chroot")) {
       block(haproxy::kNoChrootLines);
     }
-    if (limits_clients()) line({"set-var proc.shoal_maxconn int(", std::to_string(connections_.clients), ")"});
+    const auto sets_maxconn = [this](const char* place) { return has_keyword(lines_for(lines_, place), "maxconn"); };
+    if (limits_clients() && !sets_maxconn("frontend") && !sets_maxconn("sections")) {
+      line({"set-var proc.shoal_maxconn int(0)   # The hold ends before the limit of shoal_www is reached."});
+    }
     line({haproxy::kSteeringLine, " int(0)"});
     if (!options_.mark.empty()) line({"set-var ", kMarkVariable, " str(", options_.mark, ")"});
     user_lines(without_grace(lines_for(lines_, "global")));

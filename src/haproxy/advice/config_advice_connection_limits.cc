@@ -63,7 +63,8 @@ void review_connection_limits(ConfigReview& review) {
   const ConfigLine* const told = review.config.find_global(kLimitVariable);
   const std::string_view told_value = told == nullptr ? "" : told->word(2);
   const std::uint32_t told_count = leading_number(told_value.substr(told_value.find('(') + 1));
-  if (told_count > 0 && told_count <= lowest.count) return;
+  // Zero says that the limit is so close to the process's own that the hold need not know it.
+  if (told_value == "int(0)" || (told_count > 0 && told_count <= lowest.count)) return;
   Fix fix = review.report(kHoldMissesLimit, *lowest.section, *lowest.line, {count});
   const std::string value = concat({"int(", count, ")"});
   if (told == nullptr) return review.write_global(fix, concat({kLimitVariable, " ", value}));

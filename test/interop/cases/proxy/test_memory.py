@@ -195,6 +195,13 @@ def test_requests_stop_waiting_for_a_task_before_they_fill_the_frontend(scene):
                    "a refusal, long before the hold would end")
 
 
+@test(seconds=60)
+def test_doctor_accepts_the_proxys_own_limit_on_clients(scene):
+    proxy = Proxy(scene, more={"proxy": {"lines": {"global": "maxconn 400"}}})
+    serving_task(scene, proxy, "web", CROWDED)
+    check("the hold does not know" not in str(proxy.get("/v1/findings")), "doctor objects to the generated limit")
+
+
 @test(seconds=120)
 def test_clients_leave_the_proxy_connections_for_its_own_sockets(scene):
     proxy = Proxy(scene, start=False)
