@@ -45,5 +45,5 @@ def test_a_member_stops_cleanly_while_commands_wait_for_a_sidecar(scene):
 
 @test(seconds=15 * ROUNDS)
 def test_a_member_stops_cleanly_while_commands_wait_for_a_sidecar_through_etcd(scene):
-    settings = etcd.Cluster(scene).settings()
+    settings = etcd.Cluster(scene).settings(value="json")
     stop_during_commands(scene, settings, scene.sidecar(scene.haproxy(), more=settings))
