@@ -361,7 +361,9 @@ def test_memory_stays_within_the_budget_if_all_requests_grow_at_once(scene):
             site.signal_worker(signal.SIGUSR2)
             time.sleep(3)
             os.kill(sidecar, signal.SIGCONT)
-            wait_until(lambda: site.has_logged(RESTARTS) or site.has_logged(ENDS_TRANSFERS), 60, "relief")
+            # HAProxy 2.6 may abort by itself when its runtime socket gets no buffer, and is then started again.
+            reliefs = RESTARTS, ENDS_TRANSFERS, "refuses to die, aborting now"
+            wait_until(lambda: any(map(site.has_logged, reliefs)), 60, "relief")
             answered = watch.answers["other"]
             wait_until(lambda: watch.answers["other"] > answered + 5, 40, "the second service's answers")
         scene.say(f"{watch.peak_mib} MiB, and {'a' if site.has_logged(RESTARTS) else 'no'} restart")
