@@ -41,7 +41,7 @@ void write_detour_switches(bool has_memory_budget, const ConnectionLimits& conne
             " !{ req.hdr(upgrade) -m found } !{ req.hdr(accept) -m beg text/event-stream } !", kIsGrpc, " !",
             kHasOddUrl, " !{ stopping } { be_conn(shoal_compressed) lt ",
             std::to_string(connections.inner == 0 ? 1000 : connections.inner / 2), " }",
-            has_memory_budget ? " { be_conn(shoal_compressed),mul(4),sub(proc.shoal_room) lt 0 }" : ""});
+            has_memory_budget ? " { be_conn(shoal_compressed),mul(8),sub(proc.shoal_room) lt 0 }" : ""});
 }
 
 void write_detours(const ConfigOptions& options, const DetourSurroundings& around, ConfigLines& out) {
