@@ -111,6 +111,7 @@ folders = [
   'doctor',
   'status',
   'cli',
+  'change',
   'reactor',
   'app',
 ]

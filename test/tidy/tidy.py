@@ -40,6 +40,7 @@ LAYERS = {
     "doctor": {"base", "config", "haproxy", "admin"},
     "status": {"base", "admin", "announce", "config", "haproxy", "route", "share", "sidecar", "task"},
     "cli": {"base", "admin", "config", "route", "share"},
+    "change": {"base", "admin", "cli", "config", "route", "share", "status", "task"},
     "reactor": {"base"},
 }
 APP_LAYERS = {  # Each may also include base, config, reactor, route, share and app/common.
@@ -49,7 +50,7 @@ APP_LAYERS = {  # Each may also include base, config, reactor, route, share and 
     "app/etcd": {"app/control", "etcd", "tls", "admin"},
     "app/worker": {"task", "admin", "status", "tls"},
     "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "gossip", "task", "announce", "etcd", "admin",
-                 "status", "cli"},
+                 "status", "cli", "change"},
     "app/inspect": {"doctor", "haproxy", "admin"},
     "app/haproxy": {"app/inspect", "haproxy", "sidecar", "task", "admin", "status"},
     "app/proxy": {"app/gossip", "app/control", "app/haproxy", "app/inspect", "proxy", "sidecar", "haproxy", "announce",

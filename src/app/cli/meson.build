@@ -12,7 +12,6 @@ app_cli_sources = files(
   'reload_driver.cc',
   'renew_driver.cc',
   'renew_targets.cc',
-  'renew_watch.cc',
   'rollout_check.cc',
   'rollout_driver.cc',
   'routes_driver.cc',

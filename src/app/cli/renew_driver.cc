@@ -1,24 +1,13 @@
 #include "app/cli/renew_driver.h"
 
-#include <algorithm>
-#include <functional>
-#include <set>
-#include <span>
 #include <utility>
 
 #include "admin/output_lines.h"
 #include "app/cli/client/share_client.h"
 #include "app/cli/own_token.h"
 #include "app/cli/renew_targets.h"
-#include "app/cli/renew_watch.h"
 #include "base/safe_text.h"
-#include "cli/renew/renew_order.h"
-#include "cli/renew/renew_rotation.h"
-#include "cli/tasks/task_choice.h"
-#include "config/limits.h"
-#include "config/settings_file.h"
 #include "config/text.h"
-#include "config/values.h"
 #include "reactor/process/subprocess.h"
 #include "reactor/signals.h"
 #include "reactor/system.h"
@@ -26,33 +15,14 @@
 namespace shoal::app {
 namespace {
 
-using admin::RenewAction;
-using admin::RenewState;
-using RenewResult = cli::TaskRenewal::Result;
-
-constexpr Duration kRenewWaitLeast = 10min;
-constexpr Duration kRenewPollFirst = 50ms;
-constexpr Duration kRenewPollMost = 300ms;
-// Failed polls are retried for this long, which gives the member that relays our requests time to restart.
-constexpr Duration kRenewSilenceMost = 15s;
-// A server that dropped out of rotation during the renewal gets this long to return, because HAProxy may require
-// several successful health checks.
-constexpr Duration kLostRotationWait = 1min;
-/// The wait is short for a server that was already out of rotation before the renewal, since it may never return.
-constexpr Duration kAbsentRotationWait = 5s;
-// A replaced worker usually finishes its requests, and so frees its slot, within this time.
-constexpr Duration kSpareSlotWait = 2min;
-// The command counts requests for this long to find the busy tasks. A shorter time would miss some on a quiet site.
-constexpr Duration kBusyTasksLook = 1s;
-// After a failure, the untested workers are watched for this long, because the clients of the rejected worker may move
-// to them.
-constexpr Duration kUntestedWatch = 8s;
+// journald may need this long to store a worker's last lines.
+constexpr Duration kJournalDelay = 300ms;
 // The timeout for journalctl is short, because its output only adds detail to an error message.
 constexpr Duration kJournalWait = 3s;
 
 /// Fetches the worker's last output with journalctl. A task under systemd lacks permission to read the journal, but the
 /// operator who runs this command usually has it.
-void add_lines_from_journal(Host& host, admin::LastOutput& output) {
+void read_journal(Host& host, admin::LastOutput& output) {
   reactor::SpawnOptions command;
   command.argv = cli::journal_command(output);
   if (command.argv.empty() || !output.lines.empty()) return;
@@ -60,7 +30,7 @@ void add_lines_from_journal(Host& host, admin::LastOutput& output) {
     command.argv.emplace_back(flag);
   command.env = {"PATH=" + std::string(reactor::environment_variable("PATH").value_or("/usr/bin:/bin"))};
   command.without_stdin = true;
-  host.pause(kRenewPollMost);  // journald may not have stored the last lines yet.
+  host.pause(kJournalDelay);
   const reactor::ProcessResult result = reactor::run_to_end(std::move(command), kJournalWait);
   if (!result.succeeded()) return;
   // Restore the chronological order. We passed --reverse because run_to_end() keeps only the start of a long output.
@@ -69,409 +39,61 @@ void add_lines_from_journal(Host& host, admin::LastOutput& output) {
   output.lines = admin::last_output_lines(text);
 }
 
-class OneRenewal {
+class RenewDriver final : public cli::RenewClient {
  public:
-  OneRenewal(Client& client, const RenewRun& run, RenewWatch& watch, cli::TaskRenewal& task)
-      : client_(client), run_(run), watch_(watch), task_(task) {}
+  RenewDriver(Client client, const RenewRun& run) : client_(std::move(client)), run_(run) {}
 
-  /// Checks whether the task can replace its worker, and sets `task_.result` only if it cannot.
-  void check() {
-    const Result<admin::RenewReport> report = ask_about_renewal(client_, task_.name, RenewAction::kCheck);
-    if (!report.ok()) return end(RenewResult::kRefused, report.error().message, report.error().code);
-    if (report.value().state == RenewState::kPossible) {
-      if (report.value().lacks_hold) warn_if_last_server();
-      return;
-    }
-    task_.report = report.value();
-    take_refusal();
+  std::unique_ptr<RenewClient> at(const std::string& socket) override {
+    return std::make_unique<RenewDriver>(client_.at(socket), run_);
   }
+  [[nodiscard]] const std::string& socket() const override { return client_.socket(); }
+  void reconnect() override { client_.reconnect(); }
 
-  void say_skipped() { say("skipped; " + task_.report.reason); }
-
-  /// Before it changes anything, this warns of each maintenance that concerns one of the tasks in `announced`.
-  void renew(std::span<const cli::TaskRenewal> announced) {
-    if (const std::string unreached = ShareClient(client_, {}).await_all_sidecars(); !unreached.empty()) {
-      return end(RenewResult::kRefused, "a renewal needs all sidecars (" + unreached + ")");
-    }
-    cli::ClusterSnapshot before;
-    if (auto cluster = client_.fresh_cluster(); cluster.ok()) {
-      before = std::move(cluster.value());
-      watch_.take(before);
-    }
-    if (!await_spare_slot(before)) return;
-    if (std::string why = why_token_is_short(announced); !why.empty())
-      return end(RenewResult::kRefused, std::move(why));
-    warn_of_maintenance(before, announced);
-    if (watch_.casualty() || !follow_task()) return;
-    tell_directory();
-    switch (task_.report.state.value()) {
-      case RenewState::kRenewed: return await_rotation(before);
-      case RenewState::kReloaded: return succeed(RenewResult::kReloaded, task_.report.reason);
-      case RenewState::kFailed:
-        task_.result = RenewResult::kFailed;
-        if (task_.report.doubt) task_.exit_code = cli::kExitTemporary;
-        if (task_.report.is_undone && !explain_undoing()) return;
-        // Do not fetch the worker's output during a systemd reload, because we would print it back into the same
-        // journal.
-        if (!run_.is_reload) add_lines_from_journal(client_.host, task_.report.output);
-        cli::fit_fix_to_output(task_.report);
-        return;
-      case RenewState::kStopping:
-        if (!has_begun_) return take_refusal();
-        return end(RenewResult::kFailed, "the task has exited during the renewal; its log says why");
-      case RenewState::kRefused: return take_refusal();
-      case RenewState::kPossible:
-      case RenewState::kRunning:
-      case RenewState::kForgotten:
-      case RenewState::kUnknown:
-        return end(RenewResult::kUnknown, "the task has forgotten the renewal; its log shows whether it restarted");
-    }
+  Instant now() override { return client_.host.now(); }
+  void pause(Duration time) override { client_.host.pause(time); }
+  Result<bool> poll(const Pace& pace, const std::function<Result<bool>()>& is_done) override {
+    return client_.poll(pace, is_done);
   }
+  cli::TokenTime token_time() override { return app::token_time(client_); }
 
-  /// Waits until the new worker gets its full share of the requests. Renewing another task before that would leave
-  /// too few warm workers.
-  void await_warm_up() {
-    // A worker that is out of rotation does not warm up.
-    if (task_.result != RenewResult::kRenewed || !is_in_rotation_) return;
-    const Duration left = std::chrono::milliseconds(task_.report.warm_up_ms.value_or(0));
-    const Instant warm_at = renewed_at_ + left;
-    // A HAProxy may have begun the warm-up later than the task.
-    watch_until(std::max(left, time_left()), "waiting for its warm-up (task.warm_up)",
-                [&] { return client_.host.now() >= warm_at && !watch_.is_any_warming_up(); });
+  Result<cli::ClusterSnapshot> cluster() override { return client_.cluster(); }
+  Result<cli::ClusterSnapshot> fresh_cluster() override { return client_.fresh_cluster(); }
+  std::string await_all_sidecars() override { return ShareClient(client_, {}).await_all_sidecars(); }
+
+  std::uint64_t new_request(const std::string& task) override {
+    client_.host.say_if_interrupted("the renewal of " + task + " is not cancelled, and no further task is renewed");
+    // The id must be nonzero and fit into 63 bits, because our JSON writer uses signed integers.
+    return (reactor::entropy_u64() >> 1U) | 1U;
   }
+  Result<admin::RenewReport> begin(const std::string& task, std::uint64_t id) override {
+    if (run_.variables) return ask_to_reload(client_, task, id, *run_.variables);
+    return ask(task, run_.is_reload ? admin::RenewAction::kReload : admin::RenewAction::kBegin, id);
+  }
+  Result<admin::RenewReport> ask(const std::string& task, admin::RenewAction action, std::uint64_t id) override {
+    return ask_about_renewal(client_, task, action, id);
+  }
+  Result<void> put_into_maintenance(const std::string& task) override {
+    const Result<std::string> done = client_.call(request::kSteer, to_json(admin::SteerRequest{task, "maint", false}));
+    return done.ok() ? Result<void>() : done.error();
+  }
+  void add_lines_from_journal(admin::LastOutput& output) override { read_journal(client_.host, output); }
+
+  void say(const std::string& step) override {
+    if (!client_.format.json) static_cast<void>(client_.host.print(plain_text(step) + "\n"));
+  }
+  void warn(const std::string& problem) override { client_.host.print_problem(plain_text("warning: " + problem)); }
 
  private:
-  /// The token must last for this task's probation, and at the first task for those of all the others.
-  [[nodiscard]] std::string why_token_is_short(std::span<const cli::TaskRenewal> tasks) const {
-    const auto is_untouched = [](const cli::TaskRenewal& task) { return task.result == RenewResult::kUntouched; };
-    const int count = std::max(static_cast<int>(std::count_if(tasks.begin(), tasks.end(), is_untouched)), 1);
-    return token_time(client_).why_too_short(count * run_.probation + cli::ChangeJudge::kAnswerWait);
-  }
-
-  /// This is no refusal, because such a task has no better way to get its new program.
-  void warn_if_last_server() {
-    const Result<cli::ClusterSnapshot> cluster = client_.cluster();
-    if (!cluster.ok()) return;
-    for (const auto& [backend, tasks] : cli::emptied_backends(cluster.value().servers(), {task_.name})) {
-      client_.host.print_problem(plain_text(
-          "warning: " + task_.name + " stops its worker first, and no other task serves " + backend +
-          "; requests will fail meanwhile, because HAProxy lacks the hold (`shoal doctor` shows how to add it)"));
-    }
-  }
-
-  /// This is no refusal, because a maintenance is a usual time for a change that the old version could not survive.
-  void warn_of_maintenance(const cli::ClusterSnapshot& cluster, std::span<const cli::TaskRenewal> tasks) {
-    const cli::TaskTable table(cluster);
-    std::set<std::string> backends;
-    for (const cli::TaskRenewal& task : tasks) {
-      for (const cli::ServerAtSidecar& each : table.row(task.name).servers) {
-        if (task.result != RenewResult::kUntouched || !each.server->is_backend_in_maintenance) continue;
-        if (!backends.insert(each.server->pool).second) continue;
-        client_.host.print_problem(plain_text("warning: the backend " + each.server->pool +
-                                              " is in maintenance, which leaves the renewal untested: a new worker "
-                                              "that gets no requests passes its probation"));
-      }
-    }
-  }
-
-  /// Returns false, and refuses the renewal, if the new worker needs a slot in HAProxy and none becomes free.
-  bool await_spare_slot(cli::ClusterSnapshot& cluster) {
-    std::string lack;
-    static_cast<void>(client_.poll({std::min(time_left(), kSpareSlotWait), kRenewPollMost, kRenewPollMost}, [&] {
-      if (!lack.empty()) {
-        auto fresh = client_.fresh_cluster();
-        if (!fresh.ok()) return false;
-        cluster = std::move(fresh.value());
-        watch_.take(cluster);
-      }
-      const cli::TaskTable table(cluster);
-      const cli::ServerAtSidecar* const full = cli::server_without_spare_slot(table.row(task_.name));
-      lack.clear();
-      if (full == nullptr || watch_.casualty()) return true;
-      lack = "all slots of the backend " + full->server->pool + " are taken at " + full->sidecar->name;
-      if (!cli::is_slot_coming_free(*full)) return true;
-      say("waiting for a free slot in HAProxy");
-      return false;
-    }));
-    if (lack.empty()) return true;
-    Result<admin::RenewReport> report = ask_about_renewal(client_, task_.name, RenewAction::kCheck);
-    if (!report.ok() || !report->needs_new_port || (run_.is_reload && report->forwards_reload)) return true;
-    end(RenewResult::kRefused, lack + ", and the new worker's port needs one");
-    task_.report.fix = "enlarge the backend's server-template, and reload HAProxy";
-    return false;
-  }
-
-  /// Watches the changed tasks until `is_over` returns true, one of them goes wrong, or `limit` has passed.
-  void watch_until(Duration limit, const std::string& step, const std::function<bool()>& is_over) {
-    static_cast<void>(client_.poll({limit, kRenewPollMost, kRenewPollMost}, [&] {
-      watch_.look(client_);
-      if (watch_.casualty() || is_over()) return true;
-      say(step);
-      return false;
-    }));
-  }
-
-  /// Says why the renewal was undone. Returns true if this task's own worker was at fault.
-  bool explain_undoing() {
-    const std::optional<cli::Casualty>& casualty = watch_.casualty();
-    if (casualty && casualty->task == task_.name) {
-      task_.report.reason = "the new worker failed its probation: it " + casualty->what;
-      return true;
-    }
-    if (casualty) task_.report.reason = "its renewal was undone, because " + casualty->task + " " + casualty->what;
-    task_.report.output = {};
-    return false;
-  }
-
-  /// Starts the renewal and polls the task. Returns true if its final report arrived, and false on a timeout or error.
-  bool follow_task() {
-    // The id must be nonzero and fit into 63 bits, because our JSON writer uses signed integers.
-    const std::uint64_t id = (reactor::entropy_u64() >> 1U) | 1U;
-    client_.host.say_if_interrupted("the renewal of " + task_.name +
-                                    " is not cancelled, and no further task is renewed");
-    const auto ask = [&]() -> Result<bool> {
-      const auto report = has_begun_ ? poll_task(id) : begin(id);
-      if (!report.ok()) return report.error();
-      task_.report = report.value();
-      if (task_.report.state != RenewState::kRunning) return true;
-      has_begun_ = true;
-      if (run_.timeout == Duration{})
-        limit_ = std::max<Duration>(limit_, std::chrono::milliseconds(task_.report.limit_ms.value_or(0)));
-      say(task_.report.reason);
-      // The task judges its own traffic too, but may be unable to ask the sidecars. Outside the probation, a planned
-      // drain would look like a failure.
-      if (!watch_.casualty()) watch_.set_watched(task_, task_.report.probation_ms.has_value());
-      watch_.look(client_);
-      return false;
-    };
-    Result<bool> has_ended = false;
-    do {  // The task's reports may raise the limit.
-      has_ended = client_.poll({time_left(), kRenewPollFirst, kRenewPollMost, kRenewSilenceMost}, ask);
-    } while (has_ended.ok() && !has_ended.value() && time_left() > Duration{});
-    if (!has_ended.ok()) {
-      end(RenewResult::kUnknown, "the result is not known: " + has_ended.error().message, has_ended.error().code);
-    } else if (!has_ended.value()) {
-      end(RenewResult::kUnknown,
-          "timed out after " + config::duration_text(limit_) +
-              " (--timeout); the renewal is not cancelled, and the task's log will show its result");
-    }
-    return has_ended.ok() && has_ended.value();
-  }
-
-  void tell_directory() {
-    admin::RenewReport& report = task_.report;
-    if (!report.directory) return;
-    const std::string& unit = run_.unit_directory;
-    // systemd sets no $PWD, so the task cannot know that it was started through a link.
-    if (report.inherits_directory && !report.warning && !unit.empty() && unit != *report.directory &&
-        !report.directory->starts_with(unit + "/")) {
-      report.warning = admin::stale_directory_warning("the unit's WorkingDirectory", unit);
-    }
-    if (report.state == RenewState::kRenewed) say("the new worker runs in " + *report.directory);
-    if (report.warning) client_.host.print_problem(plain_text("warning: " + task_.name + ": " + *report.warning));
-  }
-
-  Result<admin::RenewReport> begin(std::uint64_t id) {
-    if (run_.variables) return ask_to_reload(client_, task_.name, id, *run_.variables);
-    return ask_about_renewal(client_, task_.name, run_.is_reload ? RenewAction::kReload : RenewAction::kBegin, id);
-  }
-
-  /// After a casualty, this also asks the task to go back to its old worker.
-  Result<admin::RenewReport> poll_task(std::uint64_t id) {
-    return ask_about_renewal(client_, task_.name, watch_.casualty() ? RenewAction::kUndo : RenewAction::kPoll, id);
-  }
-
-  void await_rotation(const cli::ClusterSnapshot& before) {
-    using Kind = cli::RenewedRotation::Kind;
-    const Instant since = client_.host.now();
-    renewed_at_ = since;
-    watch_.set_watched(task_, true);
-    cli::RenewedRotation rotation;
-    bool is_checked = false;
-    static_cast<void>(client_.poll({std::min(time_left(), kLostRotationWait), kRenewPollFirst, kRenewPollMost}, [&] {
-      const auto cluster = client_.fresh_cluster();
-      is_checked = cluster.ok();
-      if (!is_checked) client_.reconnect();
-      rotation = is_checked ? cli::judge_renewed(task_.name, task_.report.ports, before, cluster.value())
-                            : cli::RenewedRotation{Kind::kLost, "HAProxy was not checked: " + cluster.error().message};
-      if (is_checked) watch_.take(cluster.value());
-      if (rotation.kind == Kind::kSettled || is_casualty()) return true;
-      say("waiting for HAProxy to use the new worker");
-      return rotation.kind == Kind::kAbsent && client_.host.now() - since >= kAbsentRotationWait;
-    }));
-    if (rotation.kind == Kind::kLost && !is_casualty()) {
-      return end(is_checked ? RenewResult::kFailed : RenewResult::kUnknown,
-                 "the new worker has replaced the old one, but " + rotation.note);
-    }
-    is_in_rotation_ = rotation.note.empty();
-    if (task_.report.is_untested)
-      rotation.note.append(is_in_rotation_ ? "" : "; ").append("no request has tested the new worker");
-    succeed(RenewResult::kRenewed, rotation.note);
-  }
-
-  /// Ends a renewal or reload in which the worker did well.
-  void succeed(RenewResult result, std::string note) {
-    admin::RenewReport& report = task_.report;
-    if (report.route_fault) {
-      return end(RenewResult::kUnknown, "the reload is done, but its routes are not confirmed: " + *report.route_fault);
-    }
-    if (report.doubt) {
-      return end(RenewResult::kUnknown, "the new worker serves, but " + *report.doubt, cli::kExitTemporary);
-    }
-    const auto add = [&note](const std::string& more) { note.append(note.empty() ? "" : "; ").append(more); };
-    if (report.remark) add(*report.remark);
-    if (!report.applied.value_or("").empty()) add("changes in force: " + *report.applied);
-    if (report.unapplied) add(*report.unapplied);
-    end(result, note);
-    if (is_casualty()) return;
-    say((result == RenewResult::kRenewed ? "renewed" : "reloaded") + (note.empty() ? note : "; " + note));
-  }
-
-  [[nodiscard]] bool is_casualty() const { return watch_.casualty() && watch_.casualty()->task == task_.name; }
-
-  void take_refusal() {
-    const bool is_skipped = task_.report.state == RenewState::kStopping && !run_.are_named;
-    task_.result = is_skipped ? RenewResult::kSkipped : RenewResult::kRefused;
-    if (is_skipped) say_skipped();
-  }
-
-  void end(RenewResult result, std::string reason, int exit_code = cli::kExitFailed) {
-    task_.exit_code = exit_code;
-    task_.result = result;
-    task_.report.reason = std::move(reason);
-  }
-
-  [[nodiscard]] Duration time_left() const { return began_at_ + limit_ - client_.host.now(); }
-
-  void say(const std::string& step) {
-    if (client_.format.json || std::exchange(last_step_, step) == step) return;
-    static_cast<void>(client_.host.print(plain_text(task_.name + ": " + step) + "\n"));
-  }
-
-  Client& client_;
+  Client client_;
   const RenewRun& run_;
-  RenewWatch& watch_;
-  cli::TaskRenewal& task_;
-  const Instant began_at_ = client_.host.now();
-  Duration limit_ = run_.timeout > Duration{} ? run_.timeout : kRenewWaitLeast;
-  std::string last_step_;
-  Instant renewed_at_{};
-  bool has_begun_ = false;
-  bool is_in_rotation_ = false;
 };
-
-/// Returns the tasks that are to be renewed, beginning with those that get requests.
-std::vector<cli::TaskRenewal*> in_order_of_renewal(Client& client, std::vector<cli::TaskRenewal>& tasks) {
-  std::vector<cli::TaskRenewal*> given;
-  for (cli::TaskRenewal& task : tasks) {
-    if (task.result == RenewResult::kUntouched) given.push_back(&task);
-  }
-  if (given.size() < 2) return given;
-  Client member = client.at(client.socket().empty() ? given[0]->socket : client.socket());
-  const Result<cli::ClusterSnapshot> earlier = member.fresh_cluster();
-  if (!earlier.ok()) return given;
-  client.host.pause(kBusyTasksLook);
-  const Result<cli::ClusterSnapshot> later = member.fresh_cluster();
-  return cli::order_renewals(given, cli::TaskTable(earlier.value()),
-                             cli::TaskTable((later.ok() ? later : earlier).value()));
-}
-
-void fail_after_renewal(cli::TaskRenewal& task, const std::string& what) {
-  task.result = RenewResult::kFailed;
-  task.has_failed_since = true;
-  task.report = {RenewState::kFailed, "after its renewal, it " + what};
-}
-
-/// Turns the result of a task that went wrong after its renewal into a failure.
-void blame_renewed_task(const cli::Casualty& casualty, std::vector<cli::TaskRenewal>& tasks) {
-  for (cli::TaskRenewal& task : tasks) {
-    if (task.name == casualty.task && task.result == RenewResult::kRenewed) fail_after_renewal(task, casualty.what);
-  }
-}
-
-/// Does what `shoal maint` does, and adds the outcome to the task's report.
-void put_into_maintenance(Client& client, cli::TaskRenewal& task) {
-  if (!task.has_failed_since) fail_after_renewal(task, "fails most of its requests");
-  const Result<std::string> done =
-      client.call(request::kSteer, to_json(admin::SteerRequest{task.name, "maint", false}));
-  if (done.ok()) {
-    task.report.reason += "; this command has put it into maintenance, so that its clients move to other tasks";
-    task.report.fix = "once it has a working program, put it back with `shoal ready " + task.name + "`";
-  } else {
-    task.report.reason += "; this command could not put it into maintenance: " + done.error().message;
-    task.report.fix = "move its clients to other tasks with `shoal maint " + task.name + "`";
-  }
-}
-
-/// After a failed renewal, takes those of the `untested` tasks out of rotation that fail most of their requests. Their
-/// old workers are gone. A sidecar cannot be relied on to eject them: if sticky clients leave the healthy tasks idle,
-/// it has nothing to compare them with.
-void take_out_failing(Client& client, const RenewWatch& watch, std::vector<cli::TaskRenewal*> untested,
-                      const std::vector<cli::TaskRenewal>& tasks) {
-  const auto has_failed = [](const cli::TaskRenewal& task) { return task.result == RenewResult::kFailed; };
-  if (untested.empty() || std::none_of(tasks.begin(), tasks.end(), has_failed)) return;
-  std::set<std::string> unfit;
-  for (const cli::TaskRenewal* task : untested) unfit.insert(task->name);
-  for (const cli::TaskRenewal& task : tasks) {
-    if (has_failed(task) && !task.report.old_worker_serves) unfit.insert(task.name);
-  }
-  Client member = client.at(client.socket().empty() ? untested[0]->socket : client.socket());
-  const std::optional<cli::Casualty>& casualty = watch.casualty();
-  static_cast<void>(client.poll({kUntestedWatch, kRenewPollMost, kRenewPollMost}, [&] {
-    const Result<cli::ClusterSnapshot> cluster = member.fresh_cluster();
-    if (!cluster.ok()) return false;
-    const cli::TaskTable table(cluster.value());
-    std::erase_if(untested, [&](cli::TaskRenewal* task) {
-      const bool is_casualty = casualty && casualty->task == task->name;
-      if (is_casualty && casualty->kind != cli::Casualty::Kind::kFailsRequests) return true;
-      if (!is_casualty && !cli::fails_most_requests(table.row(task->name))) return false;
-      if (!cli::can_others_take_over(table, task->name, unfit)) return false;
-      Client direct = client.at(task->socket);
-      put_into_maintenance(direct, *task);
-      return true;
-    });
-    return untested.empty();
-  }));
-}
 
 }  // namespace
 
 cli::Outcome run_renew(Client& client, const RenewRun& run, std::vector<cli::TaskRenewal> tasks) {
   reactor::ignore_sigpipe();  // A closed stdout pipe must not kill the command with only some tasks renewed.
-  // Tasks that the client's member relays to are reached through another member if that one is lost.
-  const std::string relay = client.socket();
-  std::optional<Client> direct;
-  const auto client_of = [&](const cli::TaskRenewal& task) -> Client& {
-    return task.socket == relay ? client : direct.emplace(client.at(task.socket));
-  };
-  RenewWatch watch(client);
-  bool should_continue = true;
-  for (cli::TaskRenewal& task : tasks) {
-    if (task.result == RenewResult::kSkipped) {
-      OneRenewal(client_of(task), run, watch, task).say_skipped();
-    } else if (task.socket.empty()) {
-      // We have no way to reach this task, which is normal for a task on another host when gossip is off. Unlike other
-      // refusals, this one therefore does not keep the remaining tasks from being renewed.
-      task.result = RenewResult::kRefused;
-      task.report.reason = "it is known only from etcd; run `shoal renew` on its host or in its container";
-    } else if (!run.is_reload) {
-      OneRenewal(client_of(task), run, watch, task).check();
-      should_continue = should_continue && task.result != RenewResult::kRefused;
-    }
-  }
-  const auto is_untouched = [](const cli::TaskRenewal& task) { return task.result == RenewResult::kUntouched; };
-  std::span<const cli::TaskRenewal> unannounced = tasks;
-  if (!should_continue) return cli::tell_renewals(tasks, client.format);
-  std::vector<cli::TaskRenewal*> untested;
-  for (cli::TaskRenewal* const task : in_order_of_renewal(client, tasks)) {
-    OneRenewal renewal(client_of(*task), run, watch, *task);
-    renewal.renew(std::exchange(unannounced, {}));
-    if (task->result == RenewResult::kRenewed && task->report.is_untested) untested.push_back(task);
-    if (std::any_of(tasks.begin(), tasks.end(), is_untouched)) renewal.await_warm_up();
-    if (!task->went_well() || watch.casualty()) break;
-  }
-  if (watch.casualty()) blame_renewed_task(*watch.casualty(), tasks);
-  take_out_failing(client, watch, std::move(untested), tasks);
+  RenewDriver driver(client, run);
+  cli::renew_in_turn(driver, run, tasks);
   return cli::tell_renewals(tasks, client.format);
 }
 

@@ -12,35 +12,26 @@
 
 #include "app/control/gossip_control.h"
 #include "app/task/task_parts.h"
-#include "config/task_backends.h"
+#include "change/task_reload.h"
 
 namespace shoal::app {
 
-class RouteChange {
+class RouteChange final : public change::Routes {
  public:
-  using Backends = std::vector<config::TaskBackend>;
-  struct Outcome {
-    std::string fault;                 // This says why a proxy would refuse the routes, or has not confirmed them.
-    std::string note;                  // This says what of the former routes still applies.
-    bool has_pending_options = false;  // True if a proxy still applies other options than the task's.
-  };
+  using Backends = change::Backends;
 
   /// `is_served` returns true if the proxies should know the task as ready. `on_idle` is called when is_busy() becomes
   /// false. This object must stay alive until the event loop stops.
   RouteChange(const TaskParts& task, GossipControl& control, std::function<bool()> is_served,
               std::function<void()> on_idle);
 
-  /// Asks every proxy whether it would grant these routes, and announces nothing. REQUIRES: !is_busy().
-  void propose(const Backends& wanted);
-  /// Announces the routes if they have changed. Call this after every event.
-  void follow(const Backends& wanted, bool is_final);
+  void propose(const Backends& wanted) override;
+  void follow(const Backends& wanted, bool is_final) override;
 
-  /// Returns true while the proxies are being asked.
-  [[nodiscard]] bool is_busy() const { return step_ != Step::kIdle; }
-  [[nodiscard]] bool is_on_trial() const { return !on_trial_.empty(); }
-  /// Returns the result of the last questions.
-  [[nodiscard]] const Outcome& outcome() const { return outcome_; }
-  [[nodiscard]] const Backends& announced() const { return announced_; }
+  [[nodiscard]] bool is_busy() const override { return step_ != Step::kIdle; }
+  [[nodiscard]] bool is_on_trial() const override { return !on_trial_.empty(); }
+  [[nodiscard]] const Outcome& outcome() const override { return outcome_; }
+  [[nodiscard]] const Backends& announced() const override { return announced_; }
 
  private:
   enum class Step : std::uint8_t { kIdle, kProposing, kTrying, kEnding };

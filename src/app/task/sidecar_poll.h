@@ -13,12 +13,12 @@
 #include "admin/servers.h"
 #include "app/control/server_queries.h"
 #include "app/task/task_parts.h"
+#include "change/surroundings.h"
 #include "cli/judge/lost_haproxies.h"
-#include "task/probation_clock.h"
 
 namespace shoal::app {
 
-class SidecarPoll {
+class SidecarPoll final : public change::Sidecars {
  public:
   struct Cluster {
     QueryClient& queries;
@@ -33,21 +33,19 @@ class SidecarPoll {
   /// Forgets all responses. The next call of poll() begins afresh.
   void stop() { began_at_ = kNever; }
 
-  /// Returns false until the list of HAProxies has been read, or has turned out to be unreadable.
-  [[nodiscard]] bool has_haproxies() const { return began_at_ != kNever && has_haproxies_ && has_asked_etcd_; }
+  [[nodiscard]] std::vector<admin::SidecarServers> lists(Instant since) const override;
+  [[nodiscard]] std::uint64_t version() const override { return version_; }
+  [[nodiscard]] task::Sight sight() const override;
+  [[nodiscard]] bool has_haproxies() const override { return began_at_ != kNever && has_haproxies_ && has_asked_etcd_; }
+  [[nodiscard]] bool is_listed(const std::string& sidecar) const override {
+    return haproxies_.find(sidecar) != nullptr;
+  }
+  [[nodiscard]] std::vector<std::string> awaited() const override;
+
   /// Returns true if some HAProxy may be serving whose sidecar can be asked, now or after its return.
   [[nodiscard]] bool expects_a_sidecar() const { return !awaited().empty() || is_etcd_lost(); }
-  /// Returns true if the HAProxy of this sidecar may be serving.
-  [[nodiscard]] bool is_listed(const std::string& sidecar) const { return haproxies_.find(sidecar) != nullptr; }
-  /// Returns the sidecars whose lists are needed to see every HAProxy.
-  [[nodiscard]] std::vector<std::string> awaited() const;
-  [[nodiscard]] task::Sight sight() const;
   /// Says what keeps the task from seeing every HAProxy, or returns an empty string.
   [[nodiscard]] std::string obstacle() const;
-  /// Returns the latest list of each sidecar that responds, if that list was requested at `since` or later.
-  [[nodiscard]] std::vector<admin::SidecarServers> lists(Instant since = {}) const;
-  /// Returns a number that changes with each new list.
-  [[nodiscard]] std::uint64_t version() const { return version_; }
 
  private:
   struct Turn {

@@ -16,24 +16,24 @@
 #include "app/gossip/gossip_driver.h"
 #include "app/task/abandoned_queue.h"
 #include "app/task/announcements.h"
-#include "app/task/backends_tag.h"
 #include "app/task/before_gate.h"
 #include "app/task/etcd_keys.h"
 #include "app/task/failure_trace.h"
 #include "app/task/image_signal.h"
 #include "app/task/port_closer.h"
-#include "app/task/renew_handler.h"
+#include "app/task/reload_driver.h"
+#include "app/task/renewal_driver.h"
 #include "app/task/task_departure.h"
 #include "app/task/task_drain.h"
-#include "app/task/task_reload.h"
 #include "app/task/task_renewal.h"
 #include "app/task/task_services.h"
 #include "app/task/task_statements.h"
 #include "app/task/task_view.h"
-#include "app/task/time_limits.h"
 #include "app/task/worker_releases.h"
 #include "app/task/worker_settings.h"
 #include "app/task/worker_setup.h"
+#include "change/backends_tag.h"
+#include "change/time_limits.h"
 #include "config/exit_codes.h"
 #include "gossip/member_status.h"
 #include "reactor/signals.h"
@@ -172,7 +172,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                 },
             .on_failed =
                 [this](std::uint32_t run, const BeforeCommand::Result& result) {
-                  renew_handler_.on_before_failed(run, result, supervisor_.has_ready_worker());
+                  renew_handler_.on_before_failed(run, {result.failure, result.fix}, result.output);
                 },
             .on_stopped = [this] { exit_if_done(); },
             .on_idle = [this] { reload_.follow(); }};
@@ -191,7 +191,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     add_optional_tag(all, kServicesTag, services_tag_);
     // The sidecars know a ready task's only service; others may become ready later.
     if (state != admin::TaskState::kReady || services_.size() > 1 || !failure_trace_.tag().empty())
-      add_optional_tag(all, admin::kBackendsTag, backends_tag_of(config_.task));
+      add_optional_tag(all, admin::kBackendsTag, change::backends_tag_of(config_.task));
     if (crashes_ > 0) add_optional_tag(all, share::kCrashesTag, std::to_string(crashes_));
     add_optional_tag(all, admin::kFailureTag, failure_trace_.tag());
     if (before_.delays_start())
@@ -327,7 +327,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         service_manager_.reload_begins();  // Ends in `settle`.
         limits_.on_renewal_request(loop_.now());
         return reload_.request({.renews = config_.worker.on_hup == config::OnHup::kRenew,
-                                .done = [this](const TaskReload::Result& result) {
+                                .done = [this](const change::TaskReload::Result& result) {
                                   if (result.refusal.empty()) pass_sighup_on();
                                 }});
       default: return forward(signal);
@@ -587,55 +587,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                     .left_alone = !gossip_.started() || gossip_.left_alone()});
   }
 
-  RenewHandler::Task renew_handler_task() {
-    return {.is_stopping = [this] { return supervisor_.is_stopping(); },
-            .request =
-                [this] {
-                  const std::uint32_t ticket = renewal_.renewer().request();
-                  step_renewal();
-                  return ticket;
-                },
-            .progress = [this](std::uint32_t ticket) { return renewal_.renewer().progress(ticket); },
-            .withdraw =
-                [this](std::uint32_t ticket) {
-                  bool is_withdrawn = false;
-                  drive_supervisor([&](Instant) {
-                    is_withdrawn = renewal_.withdraw(ticket);
-                    if (is_withdrawn) worker_settings_.on_cancelled();
-                  });
-                  return is_withdrawn;
-                },
-            .undo =
-                [this](std::uint32_t ticket) {
-                  drive_supervisor([&](Instant) { renewal_.undo(ticket, supervisor_out_); });
-                },
-            .probation_obstacle = [this] { return renewal_.probation_obstacle(); },
-            .witness = renewal_.witness(),
-            .warm_up_left = [this] { return renewal_.warm_up_left(); },
-            .lacks_hold = [this] { return renewal_.lacks_hold(); },
-            .needs_new_port = [this] { return renewal_.needs_new_port(); },
-            .awaits_sidecars = [this] { return renewal_.awaits_sidecars(); },
-            .has_seen_requests = [this] { return renewal_.has_seen_requests(); },
-            .doubt = [this] { return renewal_.doubt(); },
-            .remark = [this] { return renewal_.remark(); },
-            .look_at_state = [this] { renewal_.look_at_state(); },
-            .crashes = [this] { return crashes_; },
-            .settings = worker_settings_,
-            .reload = reload_,
-            .on_reload = [this] { renewal_.on_reload(); },
-            .forward_hup = [this] { forward(SIGHUP); },
-            .replace_worker = [this](std::uint32_t generation) { to_replace_ = generation; },
-            .port = [this](std::size_t service) { return services_.port(service); },
-            .last_output = [this] { return workers_->last_output(); },
-            .before = before_,
-            .releases = releases_,
-            .limits = limits_,
-            .now = [this] { return loop_.now(); }};
-  }
-
-  [[nodiscard]] bool is_renewing() {
-    return supervisor_.is_renewing() || renewal_.renewer().is_renewing() || before_.is_busy();
-  }
+  [[nodiscard]] bool is_renewing() const { return reload_driver_.is_renewing(); }
 
   /// Ends a new worker that has had no request, if the old one has begun to keep its state in a file meanwhile. It gets
   /// SIGKILL, because it could save its outdated state on the stop signal. Returns true until it has exited.
@@ -763,7 +715,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (news.generation != 0 && news.generation == supervisor_.generation()) {
       drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
     }
-    const std::uint32_t rejected = std::exchange(to_replace_, 0);
+    const std::uint32_t rejected = renewal_driver_.take_worker_to_replace();
     if (rejected != 0 && rejected == supervisor_.generation() && !is_renewing())
       drive_supervisor([this](Instant now) { supervisor_.restart_worker(now, supervisor_out_); });
     etcd_.take_news([this](std::size_t service, const auto& told) { on_news(service, told); });
@@ -855,12 +807,20 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                        worker_settings_, state_, [this] { step_renewal(); }};
   WorkerReleases releases_{config_, log_, record_};
   BeforeGate before_{parts_, process_log_, renewal_, worker_settings_, releases_, before_handler()};
-  TimeLimits limits_{config_, supervisor_};
-  TaskReload reload_{
-      parts_,
-      {settings_, worker_settings_, releases_, gossip_, control_, closer_, [this] { return is_renewing(); },
-       [this] { renewal_.on_new_allow(); }, [this] { return wish_ != announce::Wish::kNone; }}};
-  RenewHandler renew_handler_{config_, log_, control_.renewals(), renew_handler_task()};
+  change::TimeLimits limits_{config_, supervisor_};
+  const ChangeParts change_parts_{parts_, renewal_, before_, worker_settings_, releases_};
+  ReloadDriver reload_driver_{change_parts_, settings_, gossip_,
+                              control_,      closer_,   [this] { return wish_ != announce::Wish::kNone; }};
+  change::TaskReload& reload_ = reload_driver_.core();
+  RenewalDriver renewal_driver_{
+      change_parts_,
+      limits_,
+      reload_,
+      control_.renewals(),
+      [this](const RenewalDriver::Event& event) { drive_supervisor([&](Instant) { event(supervisor_out_); }); },
+      [this] { step_renewal(); },
+      [this] { forward(SIGHUP); }};
+  change::RenewHandler& renew_handler_ = renewal_driver_.core();
   FailureTrace failure_trace_{loop_, gossip_};
   std::string services_tag_;  // This is the value that was last published.
   NoticeSender readmits_{loop_, gossip_};
@@ -873,7 +833,6 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     std::uint32_t generation = 0;  // 0 = none.
     bool healthy = true;
   } health_news_;
-  std::uint32_t to_replace_ = 0;  // settle() restarts the rejected worker of this generation. 0 means none.
   struct Refusal {
     std::uint32_t generation = 0;  // This is 0 unless the newest worker was ended by the task.
     status::WorkerTrouble trouble{};

@@ -23,14 +23,25 @@ constexpr std::size_t kKeptPortsMax = 8;
 TaskRenewal::TaskRenewal(const TaskParts& task, TaskDrain& drain, SidecarPoll::Cluster cluster,
                          const WorkerSettings& settings, StateWatch& state, std::function<void()> on_due)
     : task_(task),
+      gossip_(cluster.gossip),
       drain_(drain),
       settings_(settings),
       state_(state),
       renewer_(task.supervisor, task.config.worker.probation),
       sidecars_(task, cluster),
-      probation_(task, renewer_, sidecars_, cluster.gossip),
-      witness_(task, sidecars_, cluster.gossip),
+      probation_(*this, task.config.worker, task.supervisor, renewer_, sidecars_),
+      witness_(*this, task.supervisor, sidecars_, task.log),
       timer_(task.loop, std::move(on_due)) {}
+
+std::vector<std::uint32_t> TaskRenewal::ports() const {
+  std::vector<std::uint32_t> out;
+  for (std::size_t i = 0; i < task_.services.size(); ++i) out.push_back(task_.services.port(i));
+  return out;
+}
+
+bool TaskRenewal::has_serving_socket(std::uint32_t generation) const {
+  return task_.services.sockets().of(generation).given[0].bound() == task_.services.first().bound();
+}
 
 void TaskRenewal::step(task::SupervisorOutbox& out) {
   using Check = task::Renewer::Check;
@@ -106,9 +117,8 @@ const PageCheck* TaskRenewal::open_page() const {
 }
 
 std::string TaskRenewal::remark() const {
-  std::string out = probation_.fails_as_before() ? "most of its requests fail, as they did before" : "";
-  if (state_file_.empty()) return out;
-  return out + (out.empty() ? "" : "; ") + "the old worker was stopped first, because it writes " + state_file_ +
+  if (state_file_.empty()) return {};
+  return "the old worker was stopped first, because it writes " + state_file_ +
          " (if two workers can share that file, set worker.renewal = \"overlap\")";
 }
 
@@ -304,7 +314,7 @@ status::WorkerTrouble TaskRenewal::trouble_of(const task::RenewalProgress& outco
   using Fault = task::RenewalFault;
   if (outcome.fault == Fault::kFailsRequests && probation_.casualty()) return {probation_.casualty()->what, {}};
   if (outcome.fault == Fault::kFailsRequests && open_page() != nullptr) return {open_page()->failure(), {}};
-  if (outcome.fault == Fault::kInDoubt) return {doubt(), {}};
+  if (outcome.fault == Fault::kInDoubt) return {probation_.doubt(), {}};
   if (outcome.fault == Fault::kUnhealthy && !health_fault_.empty()) return {health_fault_, {}};
   if (outcome.fault == Fault::kExited && outcome.has_passed_trial) return {};
   if (outcome.fault == Fault::kExited || outcome.fault == Fault::kNotReady) return task_.workers.trouble();

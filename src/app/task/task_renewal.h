@@ -11,26 +11,32 @@
 
 #include "app/task/move_guard.h"
 #include "app/task/page_check.h"
-#include "app/task/port_witness.h"
-#include "app/task/probation_watch.h"
 #include "app/task/sidecar_poll.h"
 #include "app/task/state_watch.h"
 #include "app/task/task_drain.h"
 #include "app/task/task_parts.h"
 #include "app/task/trial_check.h"
 #include "app/task/worker_settings.h"
+#include "change/port_witness.h"
+#include "change/probation_watch.h"
 #include "etcd/roll_call.h"
 #include "status/task/worker_advice.h"
 #include "task/renewer.h"
 
 namespace shoal::app {
 
-class TaskRenewal {
+class TaskRenewal final : public change::Task {
  public:
   /// `on_due` is called periodically during a renewal. It must call step(), and execute the actions that step() puts in
   /// `out`.
   TaskRenewal(const TaskParts& task, TaskDrain& drain, SidecarPoll::Cluster cluster, const WorkerSettings& settings,
               StateWatch& state, std::function<void()> on_due);
+
+  [[nodiscard]] Instant now() const override { return task_.loop.now(); }
+  [[nodiscard]] std::string_view name() const override { return gossip_.name(); }
+  [[nodiscard]] std::vector<std::uint32_t> ports() const override;
+  [[nodiscard]] task::RenewalWay allowed_way() const override { return task_.services.renewal_way(); }
+  [[nodiscard]] bool has_serving_socket(std::uint32_t generation) const override;
 
   [[nodiscard]] task::Renewer& renewer() { return renewer_; }
   void step(task::SupervisorOutbox& out);
@@ -60,21 +66,17 @@ class TaskRenewal {
   [[nodiscard]] status::WorkerTrouble trouble_of(const task::RenewalProgress& outcome) const;
   /// Says why the probation stands still, or returns an empty string.
   [[nodiscard]] std::string probation_obstacle() const;
-  [[nodiscard]] const PortWitness& witness() const { return witness_; }
+  [[nodiscard]] const change::PortWitness& witness() const { return witness_; }
+  [[nodiscard]] const change::ProbationWatch& probation() const { return probation_; }
   /// Returns true if a renewal would stop the worker first, and some HAProxy cannot let requests wait meanwhile.
   [[nodiscard]] bool lacks_hold() const;
   /// Returns true if a renewal would start the new worker on another port, and the two cannot share a socket instead.
   [[nodiscard]] bool needs_new_port() const;
-  /// Returns true if the next renewal waits only for responses of the sidecars.
-  [[nodiscard]] bool awaits_sidecars() const { return task_.supervisor.can_renew() && !renewer_.is_exposed(); }
   /// Returns true if this generation is the new worker of a renewal in progress.
   [[nodiscard]] bool is_new(std::uint32_t generation) const {
     return generation == renewer_.current_ticket() || generation == task_.supervisor.newcomer();
   }
-  [[nodiscard]] bool has_seen_requests() const { return probation_.has_seen_requests(); }
-  /// Returns the evidence against the new worker that has decided nothing, or an empty string.
-  [[nodiscard]] std::string doubt() const { return probation_.doubt(); }
-  /// Returns what the operator should know about the renewal that has just ended, or an empty string.
+  /// Says why the last renewal has stopped the old worker first although two could run, or returns an empty string.
   [[nodiscard]] std::string remark() const;
   /// Returns how much of task.warm_up the serving worker of a renewal has yet to run.
   [[nodiscard]] Duration warm_up_left() const;
@@ -102,13 +104,14 @@ class TaskRenewal {
   [[nodiscard]] bool is_former_port_idle(announce::MoveStage stage);
 
   const TaskParts& task_;
+  const GossipDriver& gossip_;
   TaskDrain& drain_;
   const WorkerSettings& settings_;
   StateWatch& state_;
   task::Renewer renewer_;
   SidecarPoll sidecars_;
-  ProbationWatch probation_;
-  PortWitness witness_;
+  change::ProbationWatch probation_;
+  change::PortWitness witness_;
   bool is_probation_held_ = false;
   bool may_have_company_ = false;  // See ProbationWatch::poll.
   bool keeps_port_ = false;        // True if SIGHUP has asked for a renewal on the same socket.

@@ -18,6 +18,7 @@
 
 #include "app/cli/client/host.h"
 #include "app/cli/client/requests.h"
+#include "cli/client/pace.h"
 #include "cli/outcome.h"
 #include "cli/tasks/task_table.h"
 #include "config/load.h"
@@ -26,17 +27,7 @@ namespace shoal::app {
 
 inline constexpr Duration kForever = 24h * 365 * 100;
 
-struct Pace {
-  Duration limit;  // Polling ends this long after it began, with one last attempt.
-  // The pause doubles between these bounds, so a quick change is noticed early and a slow one causes little load.
-  Duration first_pause;
-  Duration longest_pause;
-  // Failed attempts are repeated for this long, through another member if there is one, because the member that we ask
-  // may be restarting. An error with the exit code 1 is final.
-  Duration outage_most{};
-  // This many attempts are made even after `limit`. One silent sidecar can make the first attempt outlast it.
-  int attempts_least = 1;
-};
+using cli::Pace;
 
 /// cli/show/control_answer.h has functions of this type.
 using TellReply = std::function<cli::Outcome(const cli::ControlReply&, cli::Format)>;

@@ -1,16 +1,17 @@
-#include "app/task/renew_handler.h"
+#include "change/renew_handler.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "admin/servers.h"
-#include "app/task/backends_tag.h"
+#include "change/backends_tag.h"
+#include "change/time_limits.h"
 #include "config/limits.h"
 #include "config/settings_file.h"
 #include "config/values.h"
 
-namespace shoal::app {
+namespace shoal::change {
 namespace {
 
 /// These two limits bound memory use. They must cover the renewals whose results `shoal renew` has yet to fetch,
@@ -65,11 +66,6 @@ bool may_have_met_a_lock(const task::RenewalProgress& progress) {
 
 }  // namespace
 
-RenewHandler::RenewHandler(const config::Config& config, Log& log, RenewApi& api, Task task)
-    : config_(config), log_(log), task_(std::move(task)) {
-  api.set_handler([this](const admin::RenewRequest& request, std::string_view from) { return answer(request, from); });
-}
-
 admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std::string_view from) {
   using admin::RenewAction;
   using admin::RenewState;
@@ -79,19 +75,17 @@ admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std:
     return report_on(known);
   }
   if (request.action == RenewAction::kPoll || request.action == RenewAction::kUndo) return {RenewState::kForgotten};
-  if (task_.is_stopping()) return {RenewState::kStopping, std::string(admin::kTaskIsStopping)};
+  if (cores_.supervisor.is_stopping()) return {RenewState::kStopping, std::string(admin::kTaskIsStopping)};
   take_variables(request);
   if (config_.task.attach && request.action != RenewAction::kReload) {
     return {RenewState::kRefused, "it is attached to a server that shoal did not start (task.attach)",
             "run `shoal drain NAME --wait`, restart the server yourself, and run `shoal ready NAME`"};
   }
   if (request.action == RenewAction::kCheck) {
-    task_.look_at_state();
-    return {.state = RenewState::kPossible,
-            .backends = backends_tag_of(config_.task),
-            .lacks_hold = task_.lacks_hold() ? std::optional(true) : std::nullopt,
-            .needs_new_port = task_.needs_new_port() ? std::optional(true) : std::nullopt,
-            .forwards_reload = config_.worker.forwards_hup_by_choice ? std::optional(true) : std::nullopt};
+    admin::RenewReport report{.state = RenewState::kPossible, .backends = backends_tag_of(config_.task)};
+    if (config_.worker.forwards_hup_by_choice) report.forwards_reload = true;
+    driver_.describe_way(report);
+    return report;
   }
   if (requests_.size() == kRenewRequestsKept) requests_.erase(requests_.begin());
   requests_.push_back({.id = request.id, .is_reload = request.action == RenewAction::kReload});
@@ -100,13 +94,8 @@ admin::RenewReport RenewHandler::answer(const admin::RenewRequest& request, std:
 }
 
 void RenewHandler::take_back(Request& request) {
-  if (request.run != 0) {
-    request.is_withdrawn = task_.before.is_pending(request.run);
-    if (request.is_withdrawn) task_.before.withdraw(request.run);
-  } else if (request.generation != 0) {
-    request.is_withdrawn = task_.withdraw(request.generation);
-    if (!request.is_withdrawn) task_.undo(request.generation);
-  }
+  request.is_withdrawn = driver_.withdraw(request.ticket);
+  if (!request.is_withdrawn && request.ticket.generation != 0) driver_.undo(request.ticket.generation);
 }
 
 void RenewHandler::take_variables(const admin::RenewRequest& request) {
@@ -129,8 +118,8 @@ void RenewHandler::begin_reload(const admin::RenewRequest& request, const std::s
     if (known == requests_.end()) return;
     known->reload = result;
     if (!result.refusal.empty() || config_.task.attach) return;
-    task_.on_reload();
-    renews ? renew(*known, from) : task_.forward_hup();
+    driver_.on_reload();
+    renews ? renew(*known, from) : driver_.forward_hup();
   };
   std::optional<std::vector<std::string>> variables;
   if (request.variables) {
@@ -138,15 +127,14 @@ void RenewHandler::begin_reload(const admin::RenewRequest& request, const std::s
     if (std::exchange(variables_of_, 0) == request.id) variables = admin::decode_variables(text);
     if (!variables) return done({"the unit's variables have not arrived whole", "reload again"});
   }
-  task_.limits.on_renewal_request(task_.now());
-  task_.reload.request({.is_strict = true, .renews = renews, .variables = std::move(variables), .done = done});
+  driver_.on_request();
+  cores_.reload.request({.is_strict = true, .renews = renews, .variables = std::move(variables), .done = done});
 }
 
 void RenewHandler::renew(Request& request, std::string_view from) {
   log_.info("an operator wants a new worker", {{"asked_by", from}});
-  task_.limits.on_renewal_request(task_.now());
-  request.run = task_.before.request(request.is_reload ? BeforeGate::Asker::kReload : BeforeGate::Asker::kCommand);
-  if (request.run == 0) request.generation = task_.request();
+  driver_.on_request();
+  request.ticket = driver_.request(request.is_reload);
 }
 
 admin::RenewReport RenewHandler::report_on(const Request& request) const {
@@ -158,12 +146,12 @@ admin::RenewReport RenewHandler::report_on(const Request& request) const {
   }
   if (request.reload && !request.reload->refusal.empty()) {
     admin::RenewReport refused{admin::RenewState::kRefused, request.reload->refusal, request.reload->fix};
-    task_.releases.describe_links(refused.moved_link, refused.link_fix);
+    driver_.describe_links(refused);
     return refused;
   }
   admin::RenewReport report{admin::RenewState::kRunning, "checking the changed routes"};
   if (request.reload || !request.is_reload) {
-    report = request.run != 0 ? report_on_run(request.run) : report_on(request.generation);
+    report = request.ticket.run != 0 ? report_on_run(request.ticket.run) : report_on(request.ticket.generation);
   }
   if (request.reload) report = with_reload(std::move(report), *request.reload);
   if (report.state == admin::RenewState::kRunning) report.limit_ms = to_ms(renewal_limit(config_));
@@ -179,14 +167,14 @@ admin::RenewReport RenewHandler::with_reload(admin::RenewReport report, const Ta
     if (!note.empty()) report.unapplied = (report.unapplied ? *report.unapplied + "; " : "") + note;
   };
   bool has_pending_options = false;
-  if (reload.changes_routes && !task_.is_stopping()) {
-    if (task_.reload.is_changing_routes())
+  if (reload.changes_routes && !cores_.supervisor.is_stopping()) {
+    if (cores_.reload.is_changing_routes())
       return {RenewState::kRunning, "waiting for the proxies to confirm the routes"};
-    const RouteChange::Outcome& routes = task_.reload.route_outcome();
+    const Routes::Outcome& routes = cores_.reload.route_outcome();
     if (!routes.fault.empty()) report.route_fault = routes.fault;
     add(routes.note);
     has_pending_options = routes.has_pending_options;
-    if (report.state == RenewState::kFailed && task_.reload.keeps_protection())
+    if (report.state == RenewState::kFailed && cores_.reload.keeps_protection())
       add("the new auth or allow stays in force beside the former one, until you undo it in the file and reload");
   }
   if (report.state == RenewState::kFailed) return report;
@@ -211,14 +199,14 @@ admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
   for (const Ended& ended : ended_) {
     if (ended.generation == generation) return with_way_back(ended);
   }
-  const task::RenewalProgress progress = task_.progress(generation);
+  const task::RenewalProgress progress = cores_.renewer.progress(generation);
   if (progress.is_over()) return {admin::RenewState::kForgotten};
   admin::RenewReport report{admin::RenewState::kRunning, renewal_step_text(progress.stage)};
-  if (progress.stage == task::RenewalStage::kQueued && task_.awaits_sidecars())
+  if (progress.stage == task::RenewalStage::kQueued && cores_.supervisor.can_renew() && !cores_.renewer.is_exposed())
     report.reason = config_.node.local ? "asking the proxy" : "asking the sidecars";
   if (progress.stage == task::RenewalStage::kProbation) report.probation_ms = to_ms(config_.worker.probation);
-  if (task_.crashes() > 0) report.crashes = task_.crashes();
-  if (const std::string obstacle = task_.probation_obstacle(); report.probation_ms && !obstacle.empty())
+  if (cores_.supervisor.crashes() > 0) report.crashes = cores_.supervisor.crashes();
+  if (const std::string obstacle = driver_.probation_obstacle(); report.probation_ms && !obstacle.empty())
     report.reason = "the probation waits, because " + obstacle;
   return report;
 }
@@ -227,19 +215,18 @@ admin::RenewReport RenewHandler::report_on_run(std::uint32_t run) const {
   for (const Ended& ended : ended_) {
     if (ended.run == run) return ended.report;
   }
-  if (task_.is_stopping()) return {admin::RenewState::kFailed, std::string(admin::kTaskIsStopping)};
-  if (!task_.before.is_pending(run)) return {admin::RenewState::kForgotten};
+  if (cores_.supervisor.is_stopping()) return {admin::RenewState::kFailed, std::string(admin::kTaskIsStopping)};
+  const Before before = driver_.state_of_run(run);
+  if (before == Before::kOver) return {admin::RenewState::kForgotten};
   admin::RenewReport report{admin::RenewState::kRunning, "running worker.before"};
-  if (!task_.before.is_running(run) && !task_.before.is_due()) {
-    report.reason = task_.before.command().is_running() ? "waiting for an earlier run of worker.before"
-                                                        : renewal_step_text(task::RenewalStage::kQueued);
-  }
-  if (task_.crashes() > 0) report.crashes = task_.crashes();
+  if (before == Before::kAwaitsRun) report.reason = "waiting for an earlier run of worker.before";
+  if (before == Before::kAwaitsRenewal) report.reason = renewal_step_text(task::RenewalStage::kQueued);
+  if (cores_.supervisor.crashes() > 0) report.crashes = cores_.supervisor.crashes();
   return report;
 }
 
 admin::RenewReport RenewHandler::with_way_back(const Ended& ended) const {
-  const PortWitness& witness = task_.witness;
+  const PortWitness& witness = cores_.witness;
   admin::RenewReport report = ended.report;
   if (ended.generation != witness.rejected() || !report.old_worker_serves || witness.unconfirmed().empty())
     return report;
@@ -250,52 +237,49 @@ admin::RenewReport RenewHandler::with_way_back(const Ended& ended) const {
 
 void RenewHandler::on_before_passed(std::uint32_t run, std::uint32_t generation) {
   for (Request& request : requests_) {
-    if (request.run != run) continue;
-    request.run = 0;
-    request.generation = generation;
+    if (request.ticket.run == run) request.ticket = {0, generation};
   }
 }
 
-void RenewHandler::on_before_failed(std::uint32_t run, const BeforeCommand::Result& result, bool old_serves) {
+void RenewHandler::on_before_failed(std::uint32_t run, const status::WorkerTrouble& trouble,
+                                    const admin::LastOutput& output) {
+  const bool old_serves = cores_.supervisor.has_ready_worker();
   if (ended_.size() == kRenewReportsKept) ended_.erase(ended_.begin());
-  ended_.push_back({0, {admin::RenewState::kFailed, result.failure, result.fix, old_serves, {}, result.output}, run});
+  ended_.push_back({0, {admin::RenewState::kFailed, trouble.seen, trouble.fix, old_serves, {}, output}, run});
   reject(ended_.back());
 }
 
 bool RenewHandler::reject(Ended& ended) {
   was_kept_out_ = false;
   admin::RenewReport& report = ended.report;
-  const std::string keys = task_.settings.on_rejected(report.reason);
-  if (!keys.empty())
-    report.unapplied = "the task has undone the changes to " + keys +
+  const Undone undone = driver_.reject_release(ended.generation, report);
+  if (!undone.settings.empty())
+    report.unapplied = "the task has undone the changes to " + undone.settings +
                        ", but a restart would apply them, so undo them in the files too";
-  task_.releases.on_rejected(ended.generation, !keys.empty());
-  task_.releases.describe(report);
-  return !keys.empty();
+  return !undone.settings.empty() || undone.avoids_link || !config_.worker.before.empty();
 }
 
 void RenewHandler::on_ended(const task::RenewalProgress& progress, const status::WorkerTrouble& trouble) {
   if (ended_.size() == kRenewReportsKept) ended_.erase(ended_.begin());
   ended_.push_back({progress.generation, {admin::RenewState::kRenewed}});
   admin::RenewReport& report = ended_.back().report;
-  if (const std::string remark = task_.remark(); !remark.empty()) {
+  std::string remark = cores_.probation.fails_as_before() ? "most of its requests fail, as they did before" : "";
+  if (const std::string more = driver_.remark(); !more.empty()) remark.append(remark.empty() ? "" : "; ").append(more);
+  if (!remark.empty()) {
     report.remark = remark;
     log_.info("a remark on the renewal", {{"generation", progress.generation}, {"reason", remark}});
   }
   if (progress.stage == task::RenewalStage::kDone) {
-    for (std::size_t i = 0; i < config_.task.services.size(); ++i) report.ports.push_back(task_.port(i));
+    report.ports = cores_.task.ports();
     report.probation_ms = to_ms(config_.worker.probation);
-    if (task_.crashes() > 0) report.crashes = task_.crashes();
-    if (config_.task.warm_up > Duration{}) report.warm_up_ms = to_ms(task_.warm_up_left());
-    if (config_.worker.probation > Duration{} && !task_.has_seen_requests()) {
+    if (cores_.supervisor.crashes() > 0) report.crashes = cores_.supervisor.crashes();
+    if (config_.task.warm_up > Duration{}) report.warm_up_ms = to_ms(driver_.warm_up_left());
+    if (config_.worker.probation > Duration{} && !cores_.probation.has_seen_requests()) {
       report.is_untested = true;
       log_.info("no request has tested the new worker", {{"generation", progress.generation}});
     }
-    if (const std::string doubt = task_.doubt(); !doubt.empty()) report.doubt = doubt;
-    task_.settings.on_passed();
-    task_.releases.on_passed();
-    task_.releases.describe(report);
-    return;
+    if (const std::string doubt = cores_.probation.doubt(); !doubt.empty()) report.doubt = doubt;
+    return driver_.keep_release(report);
   }
   report.state = admin::RenewState::kFailed;
   report.reason = renewal_fault_text(progress, config_.worker);
@@ -311,11 +295,10 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   }
   const bool still_runs = fails_requests || progress.fault == task::RenewalFault::kUnhealthy ||
                           progress.fault == task::RenewalFault::kNotInRotation;
-  const bool has_other_settings = reject(ended_.back());
-  const bool can_go_back = !config_.worker.before.empty() || has_other_settings || task_.releases.avoids_a_link();
-  if (!progress.old_serves && !report.is_undone && can_go_back && !task_.is_stopping()) {
+  const bool can_go_back = reject(ended_.back());
+  if (!progress.old_serves && !report.is_undone && can_go_back && !cores_.supervisor.is_stopping()) {
     report.restarts_good_release = true;
-    if (still_runs) task_.replace_worker(progress.generation);
+    if (still_runs) driver_.replace_worker(progress.generation);
   }
   was_kept_out_ = progress.fault == task::RenewalFault::kNotInRotation;
   // Without an old worker to go back to, the supervisor has logged nothing.
@@ -329,7 +312,7 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
     report.fix.append("if a lock or a pid file keeps the application from running twice, restart the task with ");
     report.fix.append("worker.renewal = \"stop-first\"");
   }
-  if (progress.fault != task::RenewalFault::kNotExecutable && !report.doubt) report.output = task_.last_output();
+  if (progress.fault != task::RenewalFault::kNotExecutable && !report.doubt) report.output = driver_.last_output();
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::change

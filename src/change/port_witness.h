@@ -8,24 +8,25 @@
 #include <string>
 #include <vector>
 
-#include "app/task/sidecar_poll.h"
-#include "app/task/task_parts.h"
+#include "base/log.h"
+#include "change/surroundings.h"
 #include "cli/tasks/task_table.h"
+#include "task/supervisor.h"
 
-namespace shoal::app {
+namespace shoal::change {
 
 /// Returns a snapshot whose only member is the task `name`, which lets a cli::TaskTable recognise its keys in etcd.
 [[nodiscard]] cli::ClusterSnapshot own_snapshot(std::string_view name, std::vector<admin::SidecarServers> lists);
 /// Returns true if the server has one of the ports that the task announces now.
-[[nodiscard]] bool has_current_port(const admin::Server& server, const TaskServices& services);
+[[nodiscard]] bool has_current_port(const admin::Server& server, const Task& task);
 
 class PortWitness {
  public:
   /// A sidecar that responds confirms a return to the old port within this time.
   static constexpr Duration kConfirmsWithin = 4s;
 
-  PortWitness(const TaskParts& task, const SidecarPoll& sidecars, const GossipDriver& gossip)
-      : task_(task), sidecars_(sidecars), gossip_(gossip) {}
+  PortWitness(const Task& task, const task::Supervisor& supervisor, const Sidecars& sidecars, Log& log)
+      : task_(task), supervisor_(supervisor), sidecars_(sidecars), log_(log) {}
 
   /// Call this after each event of the supervisor, and after each poll of the sidecars.
   void follow();
@@ -44,13 +45,14 @@ class PortWitness {
  private:
   void read_lists();
 
-  const TaskParts& task_;
-  const SidecarPoll& sidecars_;
-  const GossipDriver& gossip_;
+  const Task& task_;
+  const task::Supervisor& supervisor_;
+  const Sidecars& sidecars_;
+  Log& log_;
   std::uint32_t serving_ = 0;  // This is the generation of the serving worker.
   std::uint32_t next_ = 0;     // This is the generation of the next worker, which changes with each renewal.
   Instant serves_since_{};
-  std::uint64_t version_ = 0;       // This is the last SidecarPoll::version() that was read.
+  std::uint64_t version_ = 0;       // This is the last Sidecars::version() that was read.
   std::set<std::string> users_;     // These sidecars have listed a server of this task during the renewal.
   std::set<std::string> followed_;  // These have no other worker of the task in rotation than the serving one.
   std::uint32_t rejected_ = 0;
@@ -58,4 +60,4 @@ class PortWitness {
   bool has_warned_ = false;
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::change

@@ -6,7 +6,7 @@
 #include "admin/servers.h"
 #include "config/task_backends.h"
 
-namespace shoal::app {
+namespace shoal::change {
 
 /// Returns the value of the tag admin::kBackendsTag.
 [[nodiscard]] inline std::string backends_tag_of(const config::Task& task) {
@@ -17,4 +17,4 @@ namespace shoal::app {
   return out;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::change

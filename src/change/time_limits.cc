@@ -1,10 +1,10 @@
-#include "app/task/time_limits.h"
+#include "change/time_limits.h"
 
 #include <algorithm>
 
 #include "task/renewer.h"
 
-namespace shoal::app {
+namespace shoal::change {
 namespace {
 
 // A task needs up to this long to exit after its stop's budget.
@@ -35,4 +35,4 @@ Instant TimeLimits::busy_until(bool is_renewing) const {
   return std::max(start_until_, is_renewing ? renewal_until_ : Instant{});
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::change

@@ -1,11 +1,10 @@
-#include "app/task/task_reload.h"
+#include "change/task_reload.h"
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
-#include "app/common/host_proxy.h"
-#include "app/common/trust_settings.h"
+#include "admin/servers.h"
 #include "base/variables.h"
 #include "config/changes.h"
 #include "config/limits.h"
@@ -13,7 +12,7 @@
 #include "route/added_protection.h"
 #include "route/claims.h"
 
-namespace shoal::app {
+namespace shoal::change {
 namespace {
 
 // systemd sends one reload at a time, so only a script can reach this limit.
@@ -23,7 +22,7 @@ constexpr Duration kTokenShowingWait = 5s;
 constexpr Duration kTokenShowingPoll = 10ms;
 
 /// Returns true if `wanted` has a protection that `serving` may lack.
-bool has_new_protection(const RouteChange::Backends& wanted, const RouteChange::Backends& serving) {
+bool has_new_protection(const Backends& wanted, const Backends& serving) {
   const auto signature = [](const route::Declaration& routes) { return protection_signature(claims_of(routes)); };
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     if (!wanted[i].routes.is_protected()) continue;
@@ -33,8 +32,8 @@ bool has_new_protection(const RouteChange::Backends& wanted, const RouteChange::
 }
 
 /// A new `auth` is not judged in this way, because it is meant to stop all clients until they have logged in.
-bool has_new_allow(const RouteChange::Backends& wanted, const RouteChange::Backends& before) {
-  const auto lists_of = [](const RouteChange::Backends& backends) {
+bool has_new_allow(const Backends& wanted, const Backends& before) {
+  const auto lists_of = [](const Backends& backends) {
     std::set<std::string> lists = {"", std::string(route::kOff)};
     for (const config::TaskBackend& backend : backends) {
       const route::Claims claims = claims_of(backend.routes);
@@ -48,7 +47,7 @@ bool has_new_allow(const RouteChange::Backends& wanted, const RouteChange::Backe
   return !std::includes(known.begin(), known.end(), lists.begin(), lists.end());
 }
 
-bool locks_all_clients_out(const RouteChange::Backends& wanted, const RouteChange::Backends& serving) {
+bool locks_all_clients_out(const Backends& wanted, const Backends& serving) {
   for (std::size_t i = 0; i < std::min(wanted.size(), serving.size()); ++i) {
     if (route::have_disjoint_allow(serving[i].routes, wanted[i].routes)) return true;
   }
@@ -60,21 +59,12 @@ config::Changes changes_between(config::Loaded before, const config::Loaded& aft
 }
 
 /// Returns the routes that the task would have if it took `wanted`. They stay as they are if its services have changed.
-RouteChange::Backends routes_after(config::Loaded in_force, const config::Loaded& wanted) {
+Backends routes_after(config::Loaded in_force, const config::Loaded& wanted) {
   if (wanted.errors.empty()) static_cast<void>(config::take_changes(wanted, in_force, "task."));
   return backends_of(in_force.config.task);
 }
 
 }  // namespace
-
-TaskReload::TaskReload(const TaskParts& parts, Task task)
-    : parts_(parts),
-      task_(std::move(task)),
-      routes_(
-          parts, task_.control, [this] { return parts_.supervisor.is_serving() && !task_.is_held_out(); },
-          [this] { advance(); }),
-      timer_(parts.loop, [this] { advance(); }),
-      last_read_(backends_of(parts.config.task)) {}
 
 void TaskReload::request(Request request) {
   // A SIGHUP that still waits will read the same file.
@@ -87,28 +77,27 @@ void TaskReload::request(Request request) {
 }
 
 void TaskReload::follow() {
-  RouteChange::Backends routes = backends_of(task_.settings.of(parts_.supervisor.generation()).config.task);
-  const RouteChange::Backends& read = step_ == Step::kProtects ? proposed_ : last_read_;
+  Backends routes = backends_of(driver_.serving_settings().config.task);
+  const Backends& read = step_ == Step::kProtects ? proposed_ : last_read_;
   for (std::size_t i = 0; i < routes.size(); ++i) {
     routes[i].routes = route::with_added_protection(routes[i].routes, read[i].routes);
   }
-  routes_.follow(routes, step_ != Step::kProtects && !task_.settings.is_undecided());
+  routes_.follow(routes, step_ != Step::kProtects && !driver_.are_settings_undecided());
   narrow_token();
   // The request may have waited for a renewal that has just ended. Its answer must not come in the middle of an event.
-  if (step_ == Step::kWaits && !task_.is_renewing() && !is_changing_routes()) timer_.at(parts_.loop.now());
+  if (step_ == Step::kWaits && !driver_.is_renewing() && !is_changing_routes()) driver_.wake_at(driver_.now());
 }
 
 void TaskReload::narrow_token() {
-  if (next_token_.empty() || is_busy() || is_changing_routes() || task_.settings.is_undecided()) return;
+  if (next_token_.empty() || is_busy() || is_changing_routes() || driver_.are_settings_undecided()) return;
   // After a failed reload, the task is back at routes that this token lacks.
-  if (objection_of_token(next_token_, routes_.announced()).empty()) task_.gossip.trust()->take_token(next_token_);
+  if (driver_.objection_of(next_token_, routes_.announced()).empty()) driver_.take_token(next_token_);
   next_token_.clear();
 }
 
 bool TaskReload::keeps_token() const {
   const std::string& token = wanted_.config.trust.token;
-  return token == parts_.config.trust.token ||
-         (task_.gossip.trust() != nullptr && task_.gossip.trust()->is_own_token(token));
+  return token == config_.trust.token || driver_.is_own_token(token);
 }
 
 void TaskReload::advance() {
@@ -118,21 +107,21 @@ void TaskReload::advance() {
 }
 
 bool TaskReload::take_step() {
-  if (parts_.supervisor.is_stopping()) {
+  if (supervisor_.is_stopping()) {
     answer({std::string(admin::kTaskIsStopping)});
     return true;
   }
   switch (step_) {
     case Step::kLoads: load(); return true;
     case Step::kShowsToken:
-      if (!task_.gossip.trust()->guard().has_shown_token() && parts_.loop.now() < shows_token_until_) {
-        timer_.at(parts_.loop.now() + kTokenShowingPoll);
+      if (!driver_.has_shown_token() && driver_.now() < shows_token_until_) {
+        driver_.wake_at(driver_.now() + kTokenShowingPoll);
         return false;
       }
       load();
       return true;
     case Step::kWaits:
-      if (task_.is_renewing() || is_changing_routes()) return false;
+      if (driver_.is_renewing() || is_changing_routes()) return false;
       load();  // The file may have changed again meanwhile.
       return true;
     case Step::kProposes:
@@ -152,7 +141,7 @@ bool TaskReload::take_step() {
 
 void TaskReload::load() {
   const Request& request = requests_.front();
-  const config::Worker& worker = parts_.config.worker;
+  const config::Worker& worker = config_.worker;
   result_ = {};
   config::SettingsFile::Variables variables = worker.inherited;
   // A command from another unit or from a shell must not give the worker its variables.
@@ -164,37 +153,36 @@ void TaskReload::load() {
                           ", which its unit does not set (worker.env_reload)";
     }
   }
-  const bool has_sources = task_.file.has_file() || variables != worker.inherited;
-  wanted_ = has_sources ? task_.file.load_with(variables) : task_.file.in_force();
+  const bool has_sources = file_.has_file() || variables != worker.inherited;
+  wanted_ = has_sources ? file_.load_with(variables) : file_.in_force();
   if (wanted_.is_file_spent) {
     result_.unapplied = "no setting was applied, because the file cannot be used: " + wanted_.errors.front().text;
   } else if (Result refusal = request.is_strict ? objection() : Result{}; !refusal.refusal.empty()) {
     return answer(std::move(refusal));
   }
   if (!wanted_.errors.empty()) return apply();
-  TrustDriver* const trust = task_.gossip.started() ? task_.gossip.trust() : nullptr;
-  if (trust != nullptr && trust->take_token(wanted_.config.trust.token)) {
+  if (driver_.take_token(wanted_.config.trust.token)) {
     step_ = Step::kShowsToken;
-    shows_token_until_ = parts_.loop.now() + kTokenShowingWait;
+    shows_token_until_ = driver_.now() + kTokenShowingWait;
     return;
   }
-  proposed_ = routes_after(task_.file.in_force(), wanted_);
+  proposed_ = routes_after(file_.in_force(), wanted_);
   if (proposed_ != backends_of(wanted_.config.task) && lacks_wanted_protection()) {
     return answer({"its new auth or allow needs a restart, because its services have changed too", "restart the task"});
   }
-  if (const PortCloser::Leak* const leak = task_.closer.objection(proposed_)) {
-    return answer(
-        {"its auth or allow could be bypassed: " + leak->trouble.seen, leak->trouble.fix + "; then restart the task"});
+  if (const status::WorkerTrouble* const leak = driver_.leak_of(proposed_)) {
+    return answer({"its auth or allow could be bypassed: " + leak->seen, leak->fix + "; then restart the task"});
   }
-  result_.changes_routes = proposed_ != backends_of(parts_.config.task) || proposed_ != last_read_;
+  result_.changes_routes = proposed_ != backends_of(config_.task) || proposed_ != last_read_;
   // A probation that has begun keeps its length.
   if (!result_.changes_routes && wanted_.config.worker.probation == worker.probation) return apply();
-  if (const std::string fault = objection_of_token(wanted_.config); !fault.empty() && result_.changes_routes) {
-    return on_route_fault(fault);
+  if (result_.changes_routes && wanted_.config.gossip.enabled) {
+    const std::string fault = driver_.objection_of(wanted_.config.trust.token, backends_of(wanted_.config.task));
+    if (!fault.empty()) return on_route_fault(fault);
   }
-  step_ = task_.is_renewing() || is_changing_routes() ? Step::kWaits : Step::kProposes;
+  step_ = driver_.is_renewing() || is_changing_routes() ? Step::kWaits : Step::kProposes;
   if (step_ == Step::kWaits) return;
-  if (locks_all_clients_out(proposed_, backends_of(parts_.config.task))) {
+  if (locks_all_clients_out(proposed_, backends_of(config_.task))) {
     return answer(
         {"its new allow has no address in common with the present one, and a client must pass both until "
          "the reload has succeeded",
@@ -209,7 +197,7 @@ bool TaskReload::lacks_wanted_protection() const {
 
 TaskReload::Result TaskReload::objection() const {
   if (!wanted_.errors.empty()) return {wanted_.errors.front().text};
-  const std::string& backend = parts_.config.task.services.front().backends.front();
+  const std::string& backend = config_.task.services.front().backends.front();
   const std::string& new_backend = wanted_.config.task.services.front().backends.front();
   if (new_backend != backend && !backend.empty() && !wanted_.is_given("task.backend") &&
       !wanted_.is_given("task.service") && keeps_token()) {
@@ -220,9 +208,8 @@ TaskReload::Result TaskReload::objection() const {
   if (const std::vector<std::string> keys = keys_for_restart(); !keys.empty()) {
     return {config::restart_refusal(keys), config::restart_fix("task")};
   }
-  if (requests_.front().renews || parts_.config.task.attach) return {};
-  std::vector<std::string> keys =
-      changes_between(task_.settings.of(parts_.supervisor.generation()), wanted_, "worker.").taken;
+  if (requests_.front().renews || config_.task.attach) return {};
+  std::vector<std::string> keys = changes_between(driver_.serving_settings(), wanted_, "worker.").taken;
   std::erase_if(keys, [](const std::string& key) {
     // The unit's variables are the only change that is no setting.
     return config::find_setting(key) != nullptr && key != "worker.command" && key != "worker.dir" &&
@@ -234,12 +221,12 @@ TaskReload::Result TaskReload::objection() const {
 }
 
 std::vector<std::string> TaskReload::keys_for_restart() const {
-  const config::Loaded& in_force = task_.file.in_force();
+  const config::Loaded& in_force = file_.in_force();
   std::vector<std::string> keys = changes_between(in_force, wanted_).for_restart;
   // A key that comes from the token needs no restart, because the task follows its proxies' keys.
   const config::Given* const key = wanted_.value_of("gossip.key");
   const bool has_tokens_key = key != nullptr && key->is_implied && keeps_token();
-  if (has_tokens_key || task_.gossip.encrypts_with(wanted_.config.gossip.key)) std::erase(keys, "gossip.key");
+  if (has_tokens_key || driver_.encrypts_with(wanted_.config.gossip)) std::erase(keys, "gossip.key");
   if (keys.empty() && !keeps_token()) keys.emplace_back("trust.token_file");
   return keys;
 }
@@ -248,30 +235,28 @@ void TaskReload::on_route_fault(const std::string& fault) {
   // Even SIGHUP must not start a release without a protection that it may rely on.
   if (requests_.front().is_strict || lacks_wanted_protection())
     return answer({"its routes cannot be changed: " + fault});
-  parts_.log.error("SIGHUP: the routes stay as they are", {{"reason", fault}});
-  static_cast<void>(config::take_changes(task_.file.in_force(), wanted_, "task."));
+  log_.error("SIGHUP: the routes stay as they are", {{"reason", fault}});
+  static_cast<void>(config::take_changes(file_.in_force(), wanted_, "task."));
   proposed_ = last_read_;
   apply();
 }
 
 void TaskReload::apply() {
   if (wanted_.errors.empty()) {
-    result_.applied = changes_between(task_.file.in_force(), wanted_).taken;
-    if (requests_.front().renews && has_new_allow(proposed_, last_read_)) task_.on_new_allow();
+    result_.applied = changes_between(file_.in_force(), wanted_).taken;
+    if (requests_.front().renews && has_new_allow(proposed_, last_read_)) driver_.on_new_allow();
     last_read_ = proposed_;
-    if (task_.gossip.trust() != nullptr) next_token_ = variable_in(wanted_.config.worker.inherited, kNextTokenVariable);
+    next_token_ = driver_.narrow_token(wanted_.config);
     describe_variables();
   }
   refusal_.clear();
-  const bool has_news = task_.file.has_file() || wanted_.config.worker.inherited != parts_.config.worker.inherited;
-  if (has_news && task_.file.take(wanted_, parts_.log)) task_.gossip.settings_changed();
-  task_.settings.on_reread(requests_.front().renews);
-  if (!parts_.config.gossip.keyring_file.empty()) task_.gossip.reload_keys();
+  const bool has_news = file_.has_file() || wanted_.config.worker.inherited != config_.worker.inherited;
+  driver_.on_applied(has_news && file_.take(wanted_, log_), requests_.front().renews);
   answer(std::move(result_));
 }
 
 void TaskReload::describe_variables() {
-  const std::vector<std::string>& before = parts_.config.worker.inherited;
+  const std::vector<std::string>& before = config_.worker.inherited;
   const config::Worker& wanted = wanted_.config.worker;
   result_.removed = task::removed_variables(before, wanted.inherited);
   if (const auto names = task::overridden_changes(before, wanted.inherited, wanted.env); !names.empty()) {
@@ -285,13 +270,13 @@ void TaskReload::answer(Result result) {
   requests_.pop_front();
   step_ = Step::kLoads;
   wanted_ = {};
-  if (!result.refusal.empty() && !parts_.supervisor.is_stopping()) {
-    parts_.log.error("a reload is refused, and nothing has changed", {{"reason", result.refusal}, {"fix", result.fix}});
+  if (!result.refusal.empty() && !supervisor_.is_stopping()) {
+    log_.error("a reload is refused, and nothing has changed", {{"reason", result.refusal}, {"fix", result.fix}});
     refusal_ = result.refusal;
-    if (!task_.is_renewing()) task_.releases.on_refused();
+    if (!driver_.is_renewing()) driver_.on_refused();
   }
   follow();
   request.done(result);
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::change

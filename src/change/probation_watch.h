@@ -8,19 +8,18 @@
 #include <set>
 #include <string>
 
-#include "app/gossip/gossip_driver.h"
-#include "app/task/sidecar_poll.h"
-#include "app/task/task_parts.h"
+#include "change/surroundings.h"
 #include "cli/judge/change_judge.h"
+#include "config/config.h"
 #include "task/renewer.h"
 
-namespace shoal::app {
+namespace shoal::change {
 
 class ProbationWatch {
  public:
-  ProbationWatch(const TaskParts& task, const task::Renewer& renewer, const SidecarPoll& sidecars,
-                 const GossipDriver& gossip)
-      : task_(task), renewer_(renewer), sidecars_(sidecars), gossip_(gossip) {}
+  ProbationWatch(const Task& task, const config::Worker& settings, const task::Supervisor& supervisor,
+                 const task::Renewer& renewer, const Sidecars& sidecars)
+      : task_(task), settings_(settings), supervisor_(supervisor), renewer_(renewer), sidecars_(sidecars) {}
 
   /// Call this several times a second during a renewal, before the renewer's step. `may_have_company` is true if other
   /// tasks may be getting the same new version at this moment, as with a signal that is sent to all of them.
@@ -28,7 +27,7 @@ class ProbationWatch {
   /// Call this on learning that other tasks fail with the new version. What they have excused so far is forgotten.
   void distrust_peers();
   /// Call this if the next renewal comes with a new `allow`, which may keep all clients from the worker.
-  void on_new_allow() { ticket_of_new_allow_ = task_.supervisor.next_generation(); }
+  void on_new_allow() { ticket_of_new_allow_ = supervisor_.next_generation(); }
   /// Returns true while the renewal should wait to begin, because the old worker's traffic is not known yet.
   [[nodiscard]] bool awaits_baseline() const;
   /// Returns what is wrong with the new worker, if anything.
@@ -50,17 +49,18 @@ class ProbationWatch {
   void drop_misleading_servers(cli::ClusterSnapshot& snapshot) const;
   void drop_unfounded_excuses(cli::ClusterSnapshot& snapshot);
 
-  const TaskParts& task_;
+  const Task& task_;
+  const config::Worker& settings_;
+  const task::Supervisor& supervisor_;
   const task::Renewer& renewer_;
-  const SidecarPoll& sidecars_;
-  const GossipDriver& gossip_;
+  const Sidecars& sidecars_;
   cli::ChangeJudge judge_;
   std::uint32_t ticket_ = 0;  // This identifies the renewal that is being watched.
   std::uint32_t ticket_of_new_allow_ = 0;
   Instant began_at_{};
   std::uint32_t last_exposed_ = 0;  // This is the last new worker that could get requests.
   Instant last_exposed_at_{};
-  std::uint64_t version_ = 0;  // This is the last SidecarPoll::version() that was read.
+  std::uint64_t version_ = 0;  // This is the last Sidecars::version() that was read.
   bool has_baseline_ = false;
   bool trusts_peers_ = true;
   bool has_seen_requests_ = false;
@@ -71,4 +71,4 @@ class ProbationWatch {
   std::set<std::string> proven_;         // These servers of other tasks have been seen to serve most of their requests.
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::change

@@ -1,11 +1,11 @@
-#include "app/task/probation_watch.h"
+#include "change/probation_watch.h"
 
 #include <utility>
 
-#include "app/task/port_witness.h"
+#include "change/port_witness.h"
 #include "cli/renew/renew_rotation.h"
 
-namespace shoal::app {
+namespace shoal::change {
 namespace {
 
 // The renewal begins after this time even if some sidecar has not shown the old worker's traffic.
@@ -20,7 +20,7 @@ constexpr Duration kReportedTrafficAge = 20s;
 }  // namespace
 
 void ProbationWatch::poll(bool may_have_company) {
-  const Instant now = task_.loop.now();
+  const Instant now = task_.now();
   const std::uint32_t ticket = renewer_.current_ticket();
   if (std::exchange(ticket_, ticket) != ticket) {
     judge_ = {};
@@ -32,25 +32,24 @@ void ProbationWatch::poll(bool may_have_company) {
     version_ = 0;
   }
   if (renewer_.is_exposed()) last_exposed_ = ticket;
-  if (renewer_.is_exposed() || task_.supervisor.former() == last_exposed_) last_exposed_at_ = now;
+  if (renewer_.is_exposed() || supervisor_.former() == last_exposed_) last_exposed_at_ = now;
   if (ticket == 0) return;
-  const std::string name(gossip_.name());
+  const std::string name(task_.name());
   has_baseline_ = has_baseline_ || renewer_.is_exposed();
-  if (!renewer_.is_exposed() || task_.config.worker.probation == Duration{}) {
+  if (!renewer_.is_exposed() || settings_.probation == Duration{}) {
     judge_.forget(name);
   } else {
     judge_.watch(name, renewer_.shares_socket() ? kPartOfSharedSocket : 1);
   }
   // A peer that gets the same version on its old port looks like the old version, and would excuse the failures.
   // If this task keeps its port, its peers probably do too, and a second command may be renewing one of them.
-  const bool keeps_port = task_.services.renewal_way() != task::RenewalWay::kNewPort ||
-                          (renewer_.is_exposed() && !renewer_.needs_own_port(ticket));
+  const bool keeps_port =
+      task_.allowed_way() != task::RenewalWay::kNewPort || (renewer_.is_exposed() && !renewer_.needs_own_port(ticket));
   trusts_peers_ = trusts_peers_ && !may_have_company && !keeps_port;
   // On a shared socket, the new worker can fail requests before it counts as ready. The judge would blame the old
   // version for them, so we do not read the sidecars' reports until the judge watches the new worker.
   const bool has_unwatched_share =
-      has_baseline_ && ticket == task_.supervisor.newcomer() && !renewer_.is_exposed() &&
-      task_.services.sockets().of(ticket).given[0].bound() == task_.services.first().bound();
+      has_baseline_ && ticket == supervisor_.newcomer() && !renewer_.is_exposed() && task_.has_serving_socket(ticket);
   if (!has_unwatched_share && std::exchange(version_, sidecars_.version()) != sidecars_.version()) read_lists();
   has_seen_requests_ = has_seen_requests_ || judge_.has_seen_requests(name);
   was_reached_ = was_reached_ || judge_.has_been_reached(name);
@@ -64,7 +63,7 @@ void ProbationWatch::distrust_peers() {
 }
 
 bool ProbationWatch::awaits_baseline() const {
-  return ticket_ != 0 && sidecars_.sight().until < began_at_ && task_.loop.now() - began_at_ < kBaselineWait;
+  return ticket_ != 0 && sidecars_.sight().until < began_at_ && task_.now() - began_at_ < kBaselineWait;
 }
 
 task::Sight ProbationWatch::sight() const {
@@ -74,7 +73,7 @@ task::Sight ProbationWatch::sight() const {
 }
 
 std::string ProbationWatch::doubt() const {
-  if (task_.config.worker.probation == Duration{}) return {};
+  if (settings_.probation == Duration{}) return {};
   if (ticket_ == ticket_of_new_allow_ && was_busy_ && !was_reached_) {
     return "no request has got past the new allow, although the old worker was busy";
   }
@@ -82,26 +81,26 @@ std::string ProbationWatch::doubt() const {
 }
 
 void ProbationWatch::read_lists() {
-  cli::ClusterSnapshot snapshot = own_snapshot(gossip_.name(), sidecars_.lists(began_at_));
+  cli::ClusterSnapshot snapshot = own_snapshot(task_.name(), sidecars_.lists(began_at_));
   if (renewer_.progress(ticket_).stage == task::RenewalStage::kQueued)
-    lacks_spare_slot_ = cli::server_without_spare_slot(cli::TaskTable(snapshot).row(gossip_.name())) != nullptr;
+    lacks_spare_slot_ = cli::server_without_spare_slot(cli::TaskTable(snapshot).row(task_.name())) != nullptr;
   drop_unfounded_excuses(snapshot);
   if (has_baseline_) {
     drop_misleading_servers(snapshot);
   } else {
     for (const admin::Server& server : snapshot.servers()) old_addresses_.insert(server.address);
     const cli::TaskTable table(snapshot);
-    for (const cli::ServerAtSidecar& own : table.row(gossip_.name()).servers) {
+    for (const cli::ServerAtSidecar& own : table.row(task_.name()).servers) {
       was_busy_ = was_busy_ || (own.server->traffic && own.server->traffic->requests >= kBusyRequests);
     }
     has_baseline_ = !snapshot.sidecars.empty() && !awaits_baseline();
   }
-  judge_.on_snapshot(task_.loop.now(), snapshot);
+  judge_.on_snapshot(task_.now(), snapshot);
   if (!renewer_.is_exposed() && is_history_tainted()) judge_.distrust_history();
 }
 
 bool ProbationWatch::is_history_tainted() const {
-  return renewer_.progress(last_exposed_).old_serves && task_.loop.now() - last_exposed_at_ < kReportedTrafficAge;
+  return renewer_.progress(last_exposed_).old_serves && task_.now() - last_exposed_at_ < kReportedTrafficAge;
 }
 
 /// The judge takes all servers of this task for the new version, and all others for the old one. That is wrong for the
@@ -112,7 +111,7 @@ void ProbationWatch::drop_misleading_servers(cli::ClusterSnapshot& snapshot) con
   const auto is_misleading = [&](const admin::Server& server) {
     if (table.task_of(server) != whole.members[0].name)
       return !trusts_peers_ || !old_addresses_.contains(server.address);
-    return !has_current_port(server, task_.services);
+    return !has_current_port(server, task_);
   };
   for (admin::SidecarServers& sidecar : snapshot.sidecars) std::erase_if(sidecar.servers, is_misleading);
 }
@@ -133,4 +132,4 @@ void ProbationWatch::drop_unfounded_excuses(cli::ClusterSnapshot& snapshot) {
   }
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::change

@@ -6,7 +6,7 @@
 #include "config/config.h"
 #include "task/supervisor.h"
 
-namespace shoal::app {
+namespace shoal::change {
 
 /// Returns how long a renewal may last from its request, including the wait for an earlier one.
 [[nodiscard]] Duration renewal_limit(const config::Config& config);
@@ -31,4 +31,4 @@ class TimeLimits {
   Instant renewal_until_{};
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::change

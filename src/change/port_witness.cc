@@ -1,9 +1,9 @@
-#include "app/task/port_witness.h"
+#include "change/port_witness.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace shoal::app {
+namespace shoal::change {
 
 cli::ClusterSnapshot own_snapshot(std::string_view name, std::vector<admin::SidecarServers> lists) {
   cli::ClusterSnapshot snapshot;
@@ -15,18 +15,17 @@ cli::ClusterSnapshot own_snapshot(std::string_view name, std::vector<admin::Side
   return snapshot;
 }
 
-bool has_current_port(const admin::Server& server, const TaskServices& services) {
-  for (std::size_t i = 0; i < services.size(); ++i) {
-    if (server.address.ends_with(":" + std::to_string(services.port(i)))) return true;
-  }
-  return false;
+bool has_current_port(const admin::Server& server, const Task& task) {
+  const auto is_its = [&server](std::uint32_t port) { return server.address.ends_with(":" + std::to_string(port)); };
+  const std::vector<std::uint32_t> ports = task.ports();
+  return std::any_of(ports.begin(), ports.end(), is_its);
 }
 
 void PortWitness::follow() {
-  if (std::exchange(next_, task_.supervisor.next_generation()) != task_.supervisor.next_generation()) users_.clear();
-  const std::uint32_t serving = task_.supervisor.generation();
+  if (std::exchange(next_, supervisor_.next_generation()) != supervisor_.next_generation()) users_.clear();
+  const std::uint32_t serving = supervisor_.generation();
   if (const std::uint32_t before = std::exchange(serving_, serving); before != serving) {
-    serves_since_ = task_.loop.now();
+    serves_since_ = task_.now();
     followed_.clear();
     unconfirmed_.clear();
     has_warned_ = false;
@@ -41,20 +40,20 @@ void PortWitness::follow() {
   std::erase_if(users_, [this](const std::string& name) { return !sidecars_.is_listed(name); });
   if (unconfirmed_.empty() || awaits_confirmation() || std::exchange(has_warned_, true)) return;
   for (const std::string& name : unconfirmed_) {
-    task_.log.warn("a HAProxy may still use the rejected worker", {{"sidecar", name}});
+    log_.warn("a HAProxy may still use the rejected worker", {{"sidecar", name}});
   }
 }
 
 void PortWitness::read_lists() {
-  const cli::ClusterSnapshot snapshot = own_snapshot(gossip_.name(), sidecars_.lists(serves_since_));
+  const cli::ClusterSnapshot snapshot = own_snapshot(task_.name(), sidecars_.lists(serves_since_));
   const cli::TaskTable table(snapshot);
   for (const admin::SidecarServers& list : snapshot.sidecars) {
     bool has_current = false;
     bool uses_other = false;
-    for (const auto& [sidecar, server] : table.row(gossip_.name()).servers) {
+    for (const auto& [sidecar, server] : table.row(task_.name()).servers) {
       if (sidecar != &list) continue;
       users_.insert(list.name);
-      const bool is_current = has_current_port(*server, task_.services);
+      const bool is_current = has_current_port(*server, task_);
       has_current = has_current || (is_current && server->state != admin::ServerState::kGone);
       uses_other = uses_other || (!is_current && server->proxies_in_rotation > 0);
     }
@@ -71,12 +70,12 @@ bool PortWitness::have_all_followed() const {
 }
 
 bool PortWitness::awaits_confirmation() const {
-  return !unconfirmed_.empty() && task_.loop.now() - serves_since_ < kConfirmsWithin;
+  return !unconfirmed_.empty() && task_.now() - serves_since_ < kConfirmsWithin;
 }
 
 bool PortWitness::needs_rejected_worker() const {
-  return !unconfirmed_.empty() && task_.supervisor.former() == rejected_ && !task_.supervisor.is_stopping() &&
-         task_.loop.now() - serves_since_ < announce::HaproxyList::kListedFor;
+  return !unconfirmed_.empty() && supervisor_.former() == rejected_ && !supervisor_.is_stopping() &&
+         task_.now() - serves_since_ < task::ProbationClock::kDelayMost;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::change
