@@ -5,6 +5,15 @@
 namespace shoal::admin {
 
 template <typename V>
+void visit(V& v, Totals& x) {
+  v("asked", x.asked);
+  v("answers", x.answers);
+  v("requests", x.requests);
+  v("failures", x.failures);
+  v("status_4xx", x.status_4xx);
+}
+
+template <typename V>
 void visit(V& v, Traffic& x) {
   v("window_ms", x.window_ms);
   v("requests", x.requests);
@@ -17,6 +26,7 @@ void visit(V& v, Traffic& x) {
   v("response_ms", x.response_ms);
   v("past_requests", x.past_requests);
   v("past_failures", x.past_failures);
+  v("totals", x.totals);
 }
 
 template <typename V>

@@ -15,6 +15,16 @@
 
 namespace shoal::admin {
 
+/// Totals count a server's attempts since its sidecar has known it, summed over all HAProxies. They only grow, except
+/// that they begin again at 0 after a restart of the sidecar, and after 2^32.
+struct Totals {
+  std::uint32_t asked = 0;     // This counts the HTTP requests that the server has been sent.
+  std::uint32_t answers = 0;   // This counts the responses that have begun.
+  std::uint32_t requests = 0;  // This counts the attempts that have ended, and includes the next two.
+  std::uint32_t failures = 0;  // Failures are errors plus retries.
+  std::uint32_t status_4xx = 0;
+};
+
 /// Traffic counts the requests to one server that ended in the last `window_ms`, summed over all HAProxies. Each
 /// attempt of a retried request counts separately.
 struct Traffic {
@@ -37,6 +47,7 @@ struct Traffic {
   // This counts the HTTP requests that have come since the last response and still wait, if there are several. They may
   // be long polls.
   std::optional<std::uint32_t> waiting{};
+  std::optional<Totals> totals{};  // A sidecar of 1.0.0 has none.
 };
 
 using TagPairs = std::vector<std::pair<std::string, std::string>>;

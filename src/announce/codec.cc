@@ -413,6 +413,7 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.unanswered = note.unanswered;
     to.waiting = note.waiting;
     to.recent_4xx = note.recent_4xx;
+    for (const std::uint32_t total : note.totals) to.totals[to.totals_count++] = total;
     to.by_hand = note.by_hand;
     to.backup = note.backup;
     to.proxies_excused = note.proxies_excused;
@@ -463,6 +464,7 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.unanswered = from.unanswered;
     note.waiting = from.waiting;
     note.recent_4xx = from.recent_4xx;
+    for (std::size_t at = 0; at < from.totals_count; ++at) note.totals.push_back(from.totals[at]);
     note.by_hand = from.by_hand;
     note.backup = from.backup;
     note.proxies_excused = from.proxies_excused;

@@ -222,6 +222,7 @@ struct ServerNote {
   std::uint32_t unanswered = 0;
   std::uint32_t waiting = 0;
   std::uint32_t recent_4xx = 0;
+  InlineVector<std::uint32_t, 5> totals;
   bool lacks_spare_slot = false;
   bool is_backend_in_maintenance = false;
   bool is_warming_up = false;

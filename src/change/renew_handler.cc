@@ -7,6 +7,7 @@
 #include "admin/servers.h"
 #include "change/backends_tag.h"
 #include "change/time_limits.h"
+#include "cli/renew/renew_text.h"
 #include "config/limits.h"
 #include "config/settings_file.h"
 #include "config/values.h"
@@ -228,6 +229,9 @@ admin::RenewReport RenewHandler::report_on_run(std::uint32_t run) const {
 admin::RenewReport RenewHandler::with_way_back(const Ended& ended) const {
   const PortWitness& witness = cores_.witness;
   admin::RenewReport report = ended.report;
+  const cli::RequestWatch::Fate fate = cores_.probation.fate_of_old(ended.generation);
+  if (fate == cli::RequestWatch::Fate::kUnknown) return {admin::RenewState::kRunning, "going back to the old worker"};
+  if (fate == cli::RequestWatch::Fate::kFailsToo) cli::excuse_by_outage(report);
   if (ended.generation != witness.rejected() || !report.old_worker_serves || witness.unconfirmed().empty())
     return report;
   if (witness.awaits_confirmation()) return {admin::RenewState::kRunning, "going back to the old worker"};
@@ -263,13 +267,15 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
   if (ended_.size() == kRenewReportsKept) ended_.erase(ended_.begin());
   ended_.push_back({progress.generation, {admin::RenewState::kRenewed}});
   admin::RenewReport& report = ended_.back().report;
-  std::string remark = cores_.probation.fails_as_before() ? "most of its requests fail, as they did before" : "";
+  const bool has_passed = progress.stage == task::RenewalStage::kDone;
+  std::string remark =
+      has_passed && cores_.probation.fails_as_before() ? "most of its requests fail, as they did before" : "";
   if (const std::string more = driver_.remark(); !more.empty()) remark.append(remark.empty() ? "" : "; ").append(more);
   if (!remark.empty()) {
     report.remark = remark;
     log_.info("a remark on the renewal", {{"generation", progress.generation}, {"reason", remark}});
   }
-  if (progress.stage == task::RenewalStage::kDone) {
+  if (has_passed) {
     report.ports = cores_.task.ports();
     report.probation_ms = to_ms(config_.worker.probation);
     if (cores_.supervisor.crashes() > 0) report.crashes = cores_.supervisor.crashes();

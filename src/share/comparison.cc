@@ -25,7 +25,10 @@ double log_likelihood_ratio(const Outcomes& a, const Outcomes& b) {
   return log_likelihood(a) + log_likelihood(b) - log_likelihood(a + b);
 }
 
-double Margin::above(double share) const { return std::min(1.0, share * odds / (1 - share + share * odds) + points); }
+double Margin::above(double share) const {
+  const double tolerated = std::min(1.0, share * odds / (1 - share + share * odds) + points);
+  return tolerated + (1 - tolerated) * lost;
+}
 
 double Margin::evidence(const Outcomes& own, const Outcomes& peers) const {
   const double tolerated = above(peers.share());

@@ -10,7 +10,11 @@
 // Real failures come in bursts, so a Standard can also require the difference to last for a minimum time.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
+
 #include "base/time.h"
+#include "share/counts.h"
 
 namespace shoal::share {
 
@@ -27,6 +31,10 @@ struct Outcomes {
   Outcomes operator*(double factor) const { return {requests * factor, bad * factor}; }
 };
 
+[[nodiscard]] inline Outcomes part_of(const Counts& counts, std::uint64_t Counts::*bad) {
+  return {static_cast<double>(counts.requests), static_cast<double>(std::min(counts.requests, counts.*bad))};
+}
+
 [[nodiscard]] inline double seconds_of(Duration time) { return static_cast<double>(to_ms(time)) / 1000; }
 /// Returns the decay factor to apply after `elapsed` to a moving sum whose time constant is `memory`.
 [[nodiscard]] inline double fading(Duration elapsed, Duration memory) {
@@ -40,10 +48,11 @@ struct Outcomes {
 /// A Margin says how far the share of bad requests may exceed the peers' share. To get the tolerated share, multiply
 /// the peers' odds of a bad request by `odds`, convert back to a share, and add `points` (0.01 is one percentage
 /// point). For example, if 10% of the peers' requests are bad (odds of 1:9), {2, 0.01} tolerates 2/11 + 0.01, or about
-/// 19%.
+/// 19%. In addition, the fraction `lost` of the remaining requests may be bad.
 struct Margin {
   double odds = 1;
   double points = 0;
+  double lost = 0;
 
   [[nodiscard]] double above(double share) const;
   /// Returns the strength of the evidence that `own` exceeds the tolerated share, or 0 if it is within the margin.

@@ -1,4 +1,4 @@
-// Implements Judge, which compares the requests of a rollout's new version (the "new side", or `own`) with those of the
+// Implements Judge, which compares the requests of a new version (the "new side", or `own`) with those of the
 // old version (the "old side", or `peers`). The old side is the control group as long as it gets enough requests.
 //
 // test/sim/rollout checks the constants below as a set. Of 1,000 simulated good versions at most one may be rolled
@@ -9,16 +9,11 @@
 #include <cmath>
 #include <utility>
 
-#include "share/rule.h"
-
 namespace shoal::share {
 namespace {
 
-// These thresholds are log-likelihood ratios. Chance reaches x about once in e^x tries, which is once in 160,000, 1,100
-// and 7 tries respectively.
+// This is a log-likelihood ratio, which chance reaches about once in 160,000 tries.
 constexpr double kEvidenceToRollBack = 12;
-constexpr double kEvidenceOfTrouble = 7;
-constexpr double kEvidenceOfDoubt = 2;
 // To rule out a burst, errors and 3xx or 4xx statuses must last this long before a rollback. kAloneLast applies when
 // there is no control group.
 constexpr Duration kErrorsLast = 5s;
@@ -49,20 +44,12 @@ constexpr double kUsualUncertaintyMax = 0.05;
 /// would have hit the old side too.
 constexpr double kUnseenOutages = 0.12;
 
-Outcomes part_of(const Counts& counts, std::uint64_t Counts::*bad) {
-  return {static_cast<double>(counts.requests), static_cast<double>(std::min(counts.requests, counts.*bad))};
-}
-
 constexpr std::array<std::pair<Symptom, std::uint64_t Counts::*>, 4> kCounted = {{
     {Symptom::kErrors, &Counts::failures},
     {Symptom::kStatus4xx, &Counts::status_4xx},
     {Symptom::kStatus3xx, &Counts::status_3xx},
     {Symptom::kAborts, &Counts::aborts},
 }};
-
-std::optional<Margin> margin_of(std::optional<std::uint16_t> rise) {
-  return rise ? std::optional(Margin{1, static_cast<double>(*rise) / kWhole}) : std::nullopt;
-}
 
 /// Returns an upper estimate of the true fraction of bad requests, allowing for the sample's size.
 double upper_share(const Outcomes& outcomes) {
@@ -73,13 +60,13 @@ double upper_share(const Outcomes& outcomes) {
 }  // namespace
 
 bool Judge::Track::is_unusual(const Outcomes& sample) const {
-  if (sample.share() > usual_max && sample.bad >= 2) return true;
-  const double tolerated = sample.requests * margin.value_or(Margin{}).above(usual.share());
+  if (sample.share() > test.usual_max && sample.bad >= 2) return true;
+  const double tolerated = sample.requests * test.margin.above(usual.share());
   return usual.requests >= kUsualRequestsMin && sample.bad > tolerated + 3 * std::sqrt(tolerated) + 1;
 }
 
 void Judge::Track::note_failures(const Outcomes& own, const Outcomes& peers, bool has_control) {
-  const double plain_failure = std::min(usual_max, (1 + usual.share()) / 2);
+  const double plain_failure = std::min(test.usual_max, (1 + usual.share()) / 2);
   // Once the old side is failing, a high failure rate keeps the flag set even if the sample is too small to be
   // significant.
   if (peers.requests > 0 || !has_control)
@@ -89,7 +76,7 @@ void Judge::Track::note_failures(const Outcomes& own, const Outcomes& peers, boo
 }
 
 void Judge::Track::add(const Outcomes& own, const Outcomes& peers, const Sample& sample, bool has_control) {
-  if (!margin) return;
+  if (!is_on) return;
   const Duration span = sample.span;
   const Duration own_span = std::min(idle_for + span, kSampleSpanMax);
   idle_for = own.requests > 0 ? Duration{} : own_span;
@@ -102,7 +89,7 @@ void Judge::Track::add(const Outcomes& own, const Outcomes& peers, const Sample&
   //
   // If the new side has no requests, assume that its tasks have left rotation, and take its failure rate as 100%.
   const bool is_alike = (own.requests > 0 ? own.share() : 1) <= kAlikeInOutage * peers.share();
-  const bool is_grave = sample.is_excused && are_peers_unusual && is_alike && peers.share() > usual_max / 2;
+  const bool is_grave = sample.is_excused && are_peers_unusual && is_alike && peers.share() > test.usual_max / 2;
   if (peers.requests > 0 && !is_grave) {
     unusual_for = are_peers_unusual ? unusual_for + span : Duration{};
     if (!are_peers_unusual || unusual_for > kUsualMemory) usual = usual * fading(span, kUsualMemory) + peer_trials;
@@ -113,41 +100,31 @@ void Judge::Track::add(const Outcomes& own, const Outcomes& peers, const Sample&
   if (is_common_outage || sample.is_excused) return;
   const bool is_passing_trouble = are_peers_unusual && unusual_for <= kUsualMemory;
   if (!has_control || is_passing_trouble) peer_trials = Outcomes{1, upper_share(usual)} * (4 * own_trials.requests);
-  if (!is_passing_trouble || own.bad == 0) comparison.add(*margin, own_trials, peer_trials, own_span, recovery);
+  if (!is_passing_trouble || own.bad == 0) comparison.add(test.margin, own_trials, peer_trials, own_span, recovery);
   for (Sides& period : periods) period = {period.own + own, is_passing_trouble ? period.peers : period.peers + peers};
 }
 
 bool Judge::Track::is_worse(double evidence, Duration lasting, double bad_min) const {
-  const Margin beyond = margin.value_or(Margin{});
-  return comparison.is_worse({beyond, beyond, evidence, evidence, std::max(bad_min, 5.0), lasting}, usual);
+  return comparison.is_worse({test.margin, test.proven, evidence, evidence, std::max(bad_min, test.bad_min), lasting},
+                             usual);
 }
 
 double Judge::Track::tolerated(Period period) const {
   const Sides& sides = periods[static_cast<std::size_t>(period)];
   const bool has_peers = 4 * sides.peers.requests >= sides.own.requests;
-  return margin.value_or(Margin{}).above(has_peers ? sides.peers.share() : (sides.peers + usual).share());
+  return test.margin.above(has_peers ? sides.peers.share() : (sides.peers + usual).share());
 }
 
-Judge::Judge(const Limits& limits, const Counts& earlier) : limits_(limits), pace_(earlier) {
-  track(Symptom::kErrors).margin = kErrorMargin;
-  track(Symptom::kErrors).usual_max = 0.5;
-  track(Symptom::kStatus4xx).margin = margin_of(limits.rise_of_4xx);
-  track(Symptom::kStatus3xx).margin = margin_of(limits.rise_of_3xx);
-  track(Symptom::kAborts).margin = margin_of(limits.rise_of_aborts);
+Judge::Judge(const Criteria& criteria, const Counts& earlier) : limits_(criteria.limits), pace_(earlier) {
+  for (std::size_t i = 0; i < kSymptoms; ++i) {
+    tracks_[i].is_on = criteria.tests[i].has_value();
+    tracks_[i].test = criteria.tests[i].value_or(Test{});
+  }
   track(Symptom::kSlow).recovery = track(Symptom::kAborts).recovery = kSlowRecovery;
-  // By Markov's inequality, up to 1/slowdown of a good version's samples can exceed `slowdown` times the mean response
-  // time. Tolerate that fraction of slow samples, clamped to between 30% and 50%.
-  if (limits.slowdown) track(Symptom::kSlow).margin = Margin{1, std::clamp(1 / *limits.slowdown, 0.3, 0.5)};
   for (const auto& [symptom, bad] : kCounted) {
     const Outcomes usual = part_of(earlier, bad).at_most(kPeerTrialsPerSecond * seconds_of(kUsualMemory));
     if (!track(symptom).is_unusual(usual)) track(symptom).usual = usual;
   }
-}
-
-void Judge::expect_little() {
-  track(Symptom::kErrors).margin = Margin{1, 0.2};
-  track(Symptom::kStatus3xx).margin = track(Symptom::kSlow).margin = track(Symptom::kAborts).margin = std::nullopt;
-  if (limits_.rise_of_4xx) track(Symptom::kStatus4xx).margin = Margin{1, 0.8};
 }
 
 void Judge::add(const Sample& sample) {
@@ -190,7 +167,7 @@ void Judge::rewind() {
 template <typename Fits>
 std::optional<Symptom> Judge::find(const Fits& fits) const {
   for (std::size_t i = 0; i < kSymptoms; ++i) {
-    if (tracks_[i].margin && fits(tracks_[i], static_cast<Symptom>(i))) return static_cast<Symptom>(i);
+    if (tracks_[i].is_on && fits(tracks_[i], static_cast<Symptom>(i))) return static_cast<Symptom>(i);
   }
   return std::nullopt;
 }
@@ -205,12 +182,12 @@ std::optional<Symptom> Judge::clearly_worse(const Patience& patience) const {
 }
 
 std::optional<Symptom> Judge::worse_for(Duration time) const {
-  return find([time](const Track& each, Symptom) { return each.is_worse(kEvidenceOfTrouble, time); });
+  return find([time](const Track& each, Symptom) { return each.is_worse(each.test.evidence_of_trouble, time); });
 }
 
 std::optional<Symptom> Judge::in_doubt() const {
   return find([](const Track& each, Symptom) {
-    return each.margin.value_or(Margin{}).evidence(each.comparison.own(), each.comparison.peers()) >= kEvidenceOfDoubt;
+    return each.test.proven.evidence(each.comparison.own(), each.comparison.peers()) >= each.test.evidence_of_doubt;
   });
 }
 
@@ -223,7 +200,7 @@ std::optional<Symptom> Judge::beyond_margin(Period period) const {
 std::optional<Symptom> Judge::rejected() const {
   return find([this](const Track& each, Symptom) {
     const Sides& step = each.periods[0];
-    const double share = each.margin.value_or(Margin{}).above(upper_share(step.peers + each.usual));
+    const double share = each.test.margin.above(upper_share(step.peers + each.usual));
     const double tolerated = (share + (has_control_ ? 0 : kUnseenOutages)) * step.own.requests;
     return step.own.bad > tolerated + 2 * std::sqrt(tolerated + 1);
   });
@@ -248,7 +225,7 @@ bool Judge::do_new_requests_fail() const {
 std::array<double, 2> Judge::figures(Symptom symptom) const {
   if (symptom == Symptom::kSlow) return pace_.last_slow_times();
   const Track& each = tracks_[static_cast<std::size_t>(symptom)];
-  const bool is_marked = each.is_worse(kEvidenceOfTrouble, {});
+  const bool is_marked = each.is_worse(each.test.evidence_of_trouble, {});
   const Sides sides = is_marked ? Sides{each.comparison.own(), each.comparison.peers()} : each.periods[0];
   return {sides.own.share(), (has_control_ ? sides.peers : each.usual).share()};
 }

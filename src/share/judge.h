@@ -1,6 +1,6 @@
-// Judge decides from request statistics whether the new version in a rollout (the "new side") is clearly worse than the
-// old version (the "old side"), or good enough to proceed. Each Symptom has its own statistical test and a margin,
-// which is the tolerated difference between the sides.
+// Judge decides from request statistics whether a new version (the "new side") is clearly worse than the old version
+// (the "old side"), or good enough to proceed. It serves rollouts and probations, which differ in their Criteria. Each
+// Symptom has its own statistical test and a margin, which is the tolerated difference between the sides.
 //
 // Real failures are correlated, so each second counts as at most 50 requests. Samples are ignored while both sides do
 // far worse than usual. If the old side gets too few requests to be a control group, the new side is compared with the
@@ -14,17 +14,10 @@
 #include "base/time.h"
 #include "share/comparison.h"
 #include "share/counts.h"
-#include "share/limits.h"
+#include "share/criteria.h"
 #include "share/pace.h"
 
 namespace shoal::share {
-
-enum class Symptom : std::uint8_t { kErrors, kStatus4xx, kStatus3xx, kSlow, kAborts };
-inline constexpr std::size_t kSymptoms = 5;
-
-/// The new side may have 1.5 times the old side's odds of an error, plus one percentage point. With the factor alone, a
-/// single error would exceed the margin if the old side has none.
-inline constexpr Margin kErrorMargin{1.5, 0.01};
 
 class Judge {
  public:
@@ -38,8 +31,8 @@ class Judge {
   /// an early burst of bad requests can still pass if a later stretch is good.
   enum class Period : std::uint8_t { kStep, kStretch };
 
-  /// `earlier` holds the old side's counts from before the rollout.
-  Judge(const Limits& limits, const Counts& earlier);
+  /// `earlier` holds the old side's counts from before the change.
+  Judge(const Criteria& criteria, const Counts& earlier);
 
   void add(const Sample& sample);
   /// Resets the totals of `period`. Beginning a step also begins a stretch.
@@ -47,8 +40,6 @@ class Judge {
   /// Forgets the last 10 to 20 s for each symptom that currently exceeds its margin. Call this when an outage of both
   /// sides is recognised, because it may have reached the new side first.
   void rewind();
-  /// Loosens the margins so that only blatant failure counts. Use this when there are no old tasks to compare with.
-  void expect_little();
 
   /// Returns a symptom that justifies a rollback, if any.
   [[nodiscard]] std::optional<Symptom> clearly_worse(const Patience& patience) const;
@@ -57,6 +48,10 @@ class Judge {
   [[nodiscard]] std::optional<Symptom> worse_for(Duration time) const;
   /// Returns a symptom for which there is at least weak evidence. The rollout should not advance while one exists.
   [[nodiscard]] std::optional<Symptom> in_doubt() const;
+  /// Returns true if the new side's latest requests exceed the symptom's margin, however few they are.
+  [[nodiscard]] bool has_shown(Symptom symptom) const {
+    return tracks_[static_cast<std::size_t>(symptom)].comparison.is_open();
+  }
   /// Returns a symptom whose rate over `period` exceeds its margin, whether or not that is statistically significant.
   [[nodiscard]] std::optional<Symptom> beyond_margin(Period period) const;
   /// Returns a symptom whose rate over the step exceeds its margin by two standard deviations. Call this only once, at
@@ -83,9 +78,8 @@ class Judge {
     std::array<Sides, 2> periods{};
   };
   struct Track {
-    std::optional<Margin> margin;  // The symptom is ignored if it has no margin.
-    // A fraction of bad requests above this limit always counts as unusual, even if the old side's history is as bad.
-    double usual_max = 1;
+    bool is_on = false;
+    Test test{};
     Duration recovery{};
     Comparison comparison;
     Outcomes usual;  // This is the old side's recent history.

@@ -1,6 +1,7 @@
 # Builds the `share` library, which splits a backend's requests between groups of tasks by tag, and runs rollouts.
 share_sources = files(
   'comparison.cc',
+  'criteria.cc',
   'deployment_record.cc',
   'judge.cc',
   'outage_watch.cc',

@@ -86,9 +86,10 @@ std::uint64_t crashes_allowed(const Limits& limits, const SidecarSnapshot& sidec
 }  // namespace
 
 Rollout::Rollout(RolloutPlan plan, Instant now)
-    : plan_(std::move(plan)), judge_(plan_.limits, plan_.earlier), snapshot_at_(now) {
+    : plan_(std::move(plan)),
+      judge_(rollout_criteria(plan_.limits, plan_.has_old_tasks), plan_.earlier),
+      snapshot_at_(now) {
   SHOAL_ASSERT(!plan_.steps.empty());
-  if (!plan_.has_old_tasks) judge_.expect_little();
   begin_step(now, 0);
 }
 

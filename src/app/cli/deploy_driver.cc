@@ -277,7 +277,7 @@ class DeployDriver {
 
   cli::Outcome finish(const cli::DeployEnd& end) {
     if (end.ends_command) end_command();
-    if (end.result == "failed") {
+    if (end.result == "failed" || end.is_given_up) {
       for (std::string& note : remove_added_routes(client_, routes_)) tell({"note", std::move(note)});
     }
     forward_output();

@@ -48,9 +48,9 @@ inline constexpr std::string_view kDetails =
 
 inline constexpr std::string_view kExitCodes =
     "Exit codes: 0 done; 1 the new version failed, or the deployment was refused, overruled or left\n"
-    "unfinished; 64 usage; 69 shoal is not running, or became unreachable; 75 a step had no verdict,\n"
-    "the version is untested with --keep-old, or shoal did not respond; 78 bad settings;\n"
-    "128+n signal n arrived.\n";
+    "unfinished; 64 usage; 69 shoal is not running, or became unreachable; 75 a step or the probation\n"
+    "had no verdict, the version is untested with --keep-old, or shoal did not respond;\n"
+    "78 bad settings; 128+n signal n arrived.\n";
 
 using Options = cli::DeployOptions;
 

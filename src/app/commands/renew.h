@@ -45,6 +45,10 @@ inline constexpr std::string_view kHelp =
     "  --timeout TIME            Stop waiting for a task after this time. Default: as long as the task's\n"
     "                            own timeouts allow, and at least 10m\n\n";
 
+inline constexpr std::string_view kExitCodes =
+    "Exit codes: 0 success; 1 refused, failed, or not completed everywhere; 64 usage; 69 no shoal is\n"
+    "running; 75 a probation had no verdict, or shoal did not respond in time; 78 bad settings.\n";
+
 inline constexpr std::string_view kDetails =
     "Choosing tasks:\n"
     "  NAME is a task's node name, or its server's name in HAProxy. If one task is unknown or attached,\n"
@@ -145,6 +149,7 @@ inline constexpr cli::Command kCommand{
     .overview = "  shoal renew NAME...|--backend B       Replace the workers of running tasks, one task at a time.\n",
     .help = kHelp,
     .details = kDetails,
+    .exit_codes = kExitCodes,
     .completion = {.summary = "replace the workers of running tasks", .operands = cli::Completion::Offer::kMembers},
     .usage = "shoal renew NAME...|--backend BACKEND",
     .flags = kFlags,

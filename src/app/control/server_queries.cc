@@ -45,6 +45,10 @@ announce::ServerNote note_of(const admin::Server& server) {
     out.unanswered = traffic->unanswered.value_or(0);
     out.waiting = traffic->waiting.value_or(0);
     out.recent_4xx = traffic->status_4xx.value_or(0);
+    if (const auto& all = traffic->totals) {
+      for (const std::uint32_t total : {all->asked, all->answers, all->requests, all->failures, all->status_4xx})
+        out.totals.push_back(total);
+    }
     if (traffic->response_ms) out.response_ms_plus_one = *traffic->response_ms + 1;
   }
   out.key.assign_cut(std::string_view(server.key).substr(0, kReasonCut));
@@ -79,6 +83,7 @@ admin::Server server_of(const announce::ServerNote& note) {
     if (note.unanswered > 0) out.traffic->unanswered = note.unanswered;
     if (note.waiting > 0) out.traffic->waiting = note.waiting;
     if (note.recent_4xx > 0) out.traffic->status_4xx = note.recent_4xx;
+    if (const auto& all = note.totals; all.full()) out.traffic->totals = {all[0], all[1], all[2], all[3], all[4]};
     if (note.response_ms_plus_one > 0) out.traffic->response_ms = note.response_ms_plus_one - 1;
   }
   out.key = note.key.view();

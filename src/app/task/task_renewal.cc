@@ -132,7 +132,7 @@ void TaskRenewal::poll_sidecars() {
 }
 
 bool TaskRenewal::needs_sidecars() const {
-  if (witness_.awaits_confirmation() || witness_.needs_rejected_worker()) return true;
+  if (witness_.awaits_confirmation() || witness_.needs_rejected_worker() || probation_.awaits_old_worker()) return true;
   return renewer_.is_renewing() &&
          (task_.config.worker.probation > Duration{} || task_.services.renewal_way() == task::RenewalWay::kNewPort);
 }
@@ -229,7 +229,6 @@ bool TaskRenewal::withdraw(std::uint32_t ticket) {
 
 void TaskRenewal::undo(std::uint32_t ticket, task::SupervisorOutbox& out) {
   renewer_.undo(task_.loop.now(), ticket, out);
-  if (ticket == renewer_.current_ticket()) probation_.distrust_peers();
 }
 
 bool TaskRenewal::on_unhealthy(task::SupervisorOutbox& out) {

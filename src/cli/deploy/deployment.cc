@@ -155,6 +155,7 @@ DeployStep Deployment::begin() {
     return has_held(true, kSettleTime) ? refuse(why) : DeployStep();
   }
   if (const std::string why = why_token_is_short(); !why.empty()) return refuse(why);
+  if (const std::string why = why_no_totals(snapshot_.cluster); !why.empty()) return refuse(why);
   first_rule_ = rule_;
   old_ = OldTasks(tasks_);
   for (const DeployTask& task : tasks_) {
@@ -253,7 +254,8 @@ DeployStep Deployment::await_tasks() {
     tell("note", why + "; it was left from an earlier attempt");
     return start_command();
   }
-  if (const std::string why = find_failed_requests(); !why.empty()) return was_serving_ ? switch_back(why) : fail(why);
+  // A new task can get requests before the switch: in its other backends, or if an earlier run has made the switch.
+  if (const std::string why = probation_.casualty(); !why.empty()) return was_serving_ ? switch_back(why) : fail(why);
   if (auto step = await_sidecars()) return *std::move(step);
   std::string missing = why_not_ready();
   if (has_held(missing.empty(), command_runs_ ? kForegroundTime : kStandbyTime)) return switch_over();
@@ -290,14 +292,6 @@ DeployStep Deployment::fail_to_start(const std::string& why) {
 std::string Deployment::find_failure() {
   std::string why = watch_ ? watch_->check(now_, snapshot_, tasks_, command_runs_) : "";
   return why.empty() ? command_failure() : why;
-}
-
-/// A new task can get requests before the switch: in its other backends, or if an earlier run has made the switch. The
-/// judge's other verdicts are dropped, because StartWatch knows which failures count at this stage.
-std::string Deployment::find_failed_requests() {
-  if (probation_.fails_requests() && count_where(tasks_, is_healthy_old_task) > 0) return probation_.casualty();
-  probation_.pardon();
-  return {};
 }
 
 std::string Deployment::find_casualty() const {
@@ -377,7 +371,7 @@ DeployStep Deployment::after_switch() {
 DeployStep Deployment::after_rollout() {
   const bool is_rolled_back = has_amount(0) && snapshot_.shares.version != way_back_.revision_before_switch();
   if (step_error_.code == kExitFailed && is_rolled_back) return fail(step_error_.message);
-  probation_.begin(tasks_);  // The gradual rollout has already judged what has happened up to this point.
+  probation_.after_rollout(now_, tasks_, snapshot_.cluster);
   return after_switch();
 }
 
@@ -409,6 +403,11 @@ DeployStep Deployment::confirm() {
       return keep_untested("the maintenance has kept all requests from " + tag(), "After the maintenance");
     case Probation::Verdict::kAllFail:
       // Only the run that has made the switch knows how the old version fared with its own route options.
+      if (way_back_.exists() && was_serving_) {
+        DeployStep step = switch_back("both versions fail most of their requests");
+        leave_in_doubt("both versions fail most of their requests, because of an outage or of its route options");
+        return step;
+      }
       if (was_serving_) {
         return leave_unfinished("both versions fail most of their requests, because of an outage or of " + tag() +
                                 "'s route options");
@@ -416,7 +415,12 @@ DeployStep Deployment::confirm() {
       return keep_untested(tag() + " fails most of its requests, as the old version did", "Once requests succeed");
     case Probation::Verdict::kNoRequests:
       return keep_untested("no request has reached " + tag() + ", although the old version was busy",
-                           "Once requests come");
+                           "Once requests come", true);
+    case Probation::Verdict::kInDoubt: {
+      DeployStep step = switch_back(probation_.suspicion());
+      if (way_back_.exists()) leave_in_doubt(probation_.suspicion());
+      return step;
+    }
     case Probation::Verdict::kClientsStay: return move_clients();
     case Probation::Verdict::kOverdue: break;
   }
@@ -458,7 +462,13 @@ DeployStep Deployment::switch_back(const std::string& why) {
 /// A switch back fails if the only sidecar is restarting. Nothing else would make it later, so it is repeated.
 DeployStep Deployment::after_switch_back() {
   const bool is_due = step_error_.code != 0 && (has_amount(share::kWhole) || snapshot_.shares.sidecars.empty());
-  if (!is_due) return stop_new();
+  if (!is_due) {
+    probation_.on_return(now_);
+    const RequestWatch::Fate fate = probation_.fate_of_old(now_);
+    if (fate == RequestWatch::Fate::kUnknown) return {};
+    if (fate == RequestWatch::Fate::kFailsToo) leave_in_doubt(probation_.casualty() + ", but so does the old version");
+    return stop_new();
+  }
   if (now_ - entered_at_ >= kSwitchBackPatience) {
     return finish(kExitFailed, "unfinished",
                   end_.message + "; no sidecar has taken the switch back, so " + tag() +
@@ -471,6 +481,12 @@ DeployStep Deployment::after_switch_back() {
   held_ = {};
   step_error_ = {};
   return {DeployStep::Kind::kSetShares, way_back_.shares()};
+}
+
+void Deployment::leave_in_doubt(const std::string& why) {
+  end_ = {kExitTemporary, "unfinished",
+          tag() + " has not shown that it works: " + why + "; the same command tries again"};
+  end_.is_given_up = true;
 }
 
 // ---- Stopping the old version
@@ -496,13 +512,15 @@ DeployStep Deployment::stop_old() {
 
 /// The old tasks are the only way back, so they stay, and the record says that the version has still to be judged.
 /// The new version is not at fault, so the deployment succeeds. It must not with --keep-old, because the caller then
-/// takes a success as leave to stop the old tasks.
-DeployStep Deployment::keep_untested(const std::string& cause, const std::string& when) {
+/// takes a success as leave to stop the old tasks, nor if the version `is_suspect` of keeping the requests away.
+DeployStep Deployment::keep_untested(const std::string& cause, const std::string& when, bool is_suspect) {
   const std::string again = when + ", run this command again to judge the new tasks";
   if (options_.keeps_old)
     return finish(kExitTemporary, "unfinished", cause + ", so keep both versions running. " + again);
-  tell("note", cause + ", so the old tasks stand by. " + again + " and stop the old ones; " + rollback_command() +
-                   " returns to the old version");
+  const std::string note = cause + ", so the old tasks stand by. " + again + " and stop the old ones; " +
+                           rollback_command() + " returns to the old version";
+  if (is_suspect) return finish(kExitTemporary, "unfinished", note);
+  tell("note", note);
   return finish(0, "done", "deployed " + tag() + " on " + tasks_text(count_where(tasks_, is_serving_new_task)));
 }
 

@@ -69,6 +69,7 @@ struct DeployEnd {
   // This is true if the caller may terminate the user's command, because none of the tasks that the command started has
   // to keep running.
   bool ends_command = false;
+  bool is_given_up = false;  // This is true if the new version is not to get requests.
 };
 
 class Deployment {
@@ -148,9 +149,11 @@ class Deployment {
   DeployStep start_command();
   DeployStep switch_over();
   DeployStep switch_back(const std::string& why);
+  /// Marks a deployment that has failed as undecided, because the new version may not be at fault.
+  void leave_in_doubt(const std::string& why);
   DeployStep stop_old();
   DeployStep move_clients();
-  DeployStep keep_untested(const std::string& cause, const std::string& when);
+  DeployStep keep_untested(const std::string& cause, const std::string& when, bool is_suspect = false);
   DeployStep fail_to_start(const std::string& why);
   DeployStep fail(const std::string& why);
   DeployStep refuse(const std::string& why);
@@ -164,7 +167,6 @@ class Deployment {
   [[nodiscard]] bool has_held(bool condition, Duration time) { return held_.has_lasted(now_, condition, time); }
   /// Returns why the new version has failed before the switch, or an empty string.
   [[nodiscard]] std::string find_failure();
-  [[nodiscard]] std::string find_failed_requests();
   /// Returns why the new version has failed since the switch, or an empty string.
   [[nodiscard]] std::string find_casualty() const;
   [[nodiscard]] std::string command_failure() const;
@@ -205,7 +207,7 @@ class Deployment {
   Instant waits_for_other_since_ = kNever;
   SidecarWatch sidecars_;
   std::optional<StartWatch> watch_;
-  Probation probation_{options_.probation.value_or(Duration{}), options_.tag.tag.view()};
+  Probation probation_{options_.probation.value_or(Duration{})};
   WayBack way_back_{options_};
   OldTasks old_;
   std::string why_keep_old_;

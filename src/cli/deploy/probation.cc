@@ -9,6 +9,14 @@ namespace {
 
 // This many requests test a version, however many more go to the old one.
 constexpr std::uint64_t kTestingRequests = 20;
+// A backend counts as busy if it had kTestingRequests of late, and this many since the command began.
+constexpr std::uint64_t kLatestRequestsLeast = 5;
+// The new version's route options apply within this time of the switch.
+constexpr Duration kOptionsApplyWithin = 3s;
+
+std::string text_of(const std::optional<Casualty>& casualty) {
+  return casualty ? "the new task " + casualty->task + " " + casualty->what : "";
+}
 
 }  // namespace
 
@@ -28,10 +36,19 @@ bool clients_stay_behind(const admin::ShareAnswer& answer, std::string_view back
 }
 
 void Probation::on_snapshot(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster) {
+  using Side = RequestWatch::Side;
   for (const DeployTask& task : tasks) {
-    if (task.is_new() && (task.is_healthy || !has_begun_)) judge_.watch(task.name);
+    if (has_begun_ && task.is_new() && task.is_healthy) watched_[task.name] = 0;
   }
-  judge_.on_snapshot(now, cluster);
+  lives_.on_snapshot(now, cluster, watched_);
+  const bool has_old = count_where(tasks, [](const DeployTask& task) { return task.is_old() && task.is_healthy; }) > 0;
+  requests_.on_snapshot(now, cluster, [&](const std::string& name, const admin::Server&) {
+    const DeployTask* const task = find_task(tasks, name);
+    if (task == nullptr) return Side::kNeither;
+    if (has_begun_ ? watched_.contains(name) : task->is_new() && has_old) return Side::kNew;
+    const bool has_old_options = options_changed_at_ == kNever || has_returned_;
+    return !task->has_new_tag && has_old_options ? Side::kOld : Side::kNeither;
+  });
   unseen_.clear();
   for (const admin::SidecarServers& sidecar : cluster.sidecars) {
     lost_.on_list(now, sidecar);
@@ -39,14 +56,26 @@ void Probation::on_snapshot(Instant now, const DeployTasks& tasks, const Cluster
   }
 }
 
-/// The judge takes over from StartWatch, which has dealt with all failures so far. Some of the tasks that have the new
-/// tag may be failing leftovers of an earlier attempt, so only the healthy ones are judged.
+/// StartWatch has dealt with all failures so far. Some of the tasks that have the new tag may be failing leftovers of
+/// an earlier attempt, so only the healthy ones are judged.
 void Probation::begin(const DeployTasks& tasks) {
-  judge_.begin_again();
   has_begun_ = true;
+  watched_.clear();
   for (const DeployTask& task : tasks) {
-    if (task.has_new_tag && !task.is_healthy) judge_.forget(task.name);
+    if (task.is_new() && task.is_healthy) watched_[task.name] = 0;
   }
+}
+
+void Probation::after_rollout(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster) {
+  requests_ = RequestWatch(requests_.pasts());
+  lives_ = {};
+  begin(tasks);
+  on_snapshot(now, tasks, cluster);
+}
+
+void Probation::on_return(Instant now) {
+  has_returned_ = true;
+  requests_.on_return(now);
 }
 
 void Probation::repeat() {
@@ -64,11 +93,12 @@ Probation::Verdict Probation::judge(Instant now, const Facts& facts) {
   const bool is_idle = facts.has_old && facts.misses_requests && !facts.do_clients_stay && !is_shielded;
   // A probation that has had to start again can be prolonged as much as any other.
   const bool may_wait = is_tested ? !tested_.has_lasted(now, true, longest()) : now - switched_at_ < longest();
-  const bool waits_longer = facts.has_old && (is_idle || judge_.awaits_answer()) && may_wait;
+  const bool waits_longer = facts.has_old && (is_idle || requests_.awaits_verdict()) && may_wait;
   if (facts.is_applied && !waits_longer) {
+    if (is_tested && facts.has_old && requests_.suspect()) return Verdict::kInDoubt;
     if (is_tested && is_idle) return Verdict::kNoRequests;
     if (is_tested && facts.has_old && facts.do_clients_stay) return Verdict::kClientsStay;
-    if (is_tested) return facts.has_old && judge_.sees_mostly_errors() ? Verdict::kAllFail : Verdict::kPassed;
+    if (is_tested) return facts.has_old && requests_.sees_mostly_errors() ? Verdict::kAllFail : Verdict::kPassed;
     if (has_served && is_shielded) return Verdict::kInMaintenance;
   }
   const bool is_late = now - switched_at_ >= std::max(length, kServingTime) + kServingTimeout;
@@ -76,25 +106,26 @@ Probation::Verdict Probation::judge(Instant now, const Facts& facts) {
 }
 
 std::string Probation::casualty() const {
-  const std::optional<Casualty>& casualty = judge_.casualty();
-  return casualty ? "the new task " + casualty->task + " " + casualty->what : "";
+  return text_of(requests_.casualty() ? requests_.casualty() : lives_.casualty());
 }
 
-bool Probation::fails_requests() const {
-  const std::optional<Casualty>& casualty = judge_.casualty();
-  return casualty && casualty->kind == Casualty::Kind::kFailsRequests;
+std::string Probation::suspicion() const { return text_of(requests_.suspect()); }
+
+RequestWatch::Fate Probation::fate_of_old(Instant now) const { return requests_.fate_of_old(now); }
+
+bool Probation::misses_requests(const std::string& backend) const {
+  const auto past = requests_.pasts().find(backend);
+  return options_changed_at_ != kNever && past != requests_.pasts().end() &&
+         past->second.window.requests >= kTestingRequests && past->second.seen.requests >= kLatestRequestsLeast &&
+         !requests_.is_reached_since(options_changed_at_ + kOptionsApplyWithin, backend);
 }
 
 std::vector<std::string> Probation::untested(const DeployTasks& tasks) const {
   std::vector<std::string> names;
   for (const DeployTask& task : tasks) {
-    if (task.is_new() && !judge_.has_seen_requests(task.name)) names.push_back(task.name);
+    if (task.is_new() && !requests_.has_served(task.name)) names.push_back(task.name);
   }
   return names;
-}
-
-void Probation::pardon() {
-  if (const std::optional<Casualty> casualty = judge_.casualty()) judge_.forget(casualty->task);
 }
 
 }  // namespace shoal::cli

@@ -1,5 +1,5 @@
 // Probation decides when the new tasks of `shoal deploy` have served long enough for the old tasks to stop. It also
-// holds the judge that watches the new tasks from the start of the deployment to its end.
+// watches the new tasks from the start of the deployment to its end.
 #pragma once
 
 #include <algorithm>
@@ -11,8 +11,9 @@
 #include "base/time.h"
 #include "cli/deploy/deploy_tasks.h"
 #include "cli/deploy/streak.h"
-#include "cli/judge/change_judge.h"
+#include "cli/judge/life_watch.h"
 #include "cli/judge/lost_haproxies.h"
+#include "cli/judge/request_watch.h"
 
 namespace shoal::cli {
 
@@ -40,46 +41,56 @@ class Probation {
   enum class Verdict : std::uint8_t {
     kRunning,
     kPassed,
-    // With the next four verdicts the time is over, but the new tasks have not shown that they work.
+    // With the next five verdicts the time is over, but the new tasks have not shown that they work.
     kInMaintenance,
     kClientsStay,
     kNoRequests,
     kAllFail,  // The new tasks fail most requests, and so did the old ones.
+    kInDoubt,  // See suspicion().
     kOverdue,
   };
 
-  Probation(Duration length, std::string_view version_tag) : length_(length), judge_(std::string(version_tag)) {}
+  explicit Probation(Duration length) : length_(length) {}
 
   void on_snapshot(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster);
-  /// Forgets all failures so far. Call this at the switch.
+  /// Call this at the switch. From then on, the life and health of the new tasks are judged too.
   void begin(const DeployTasks& tasks);
-  /// Call this at a switch that no gradual rollout watches.
-  void on_switch(Instant now) { judge_.on_switch(now); }
+  /// Call this at a switch that no gradual rollout watches. The new route options may make old tasks fail from then on,
+  /// so those no longer excuse the new ones.
+  void on_switch(Instant now) { options_changed_at_ = now; }
+  /// Call this after a gradual rollout, which has judged all that has happened so far.
+  void after_rollout(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster);
+  /// Call this when the requests have returned to the old version.
+  void on_return(Instant now);
   /// Sets the clock back to 0.
   void repeat();
   /// Call this for each snapshot after the switch. The first call starts the clock.
   [[nodiscard]] Verdict judge(Instant now, const Facts& facts);
 
   /// Returns how long the probation can last if it never has to start again.
-  [[nodiscard]] Duration longest() const { return std::max(length_, kServingTime) + ChangeJudge::kAnswerWait; }
+  [[nodiscard]] Duration longest() const { return std::max(length_, kServingTime) + RequestWatch::kVerdictWait; }
   /// Describes the first new task that has gone wrong, or returns "" if there is none.
   [[nodiscard]] std::string casualty() const;
-  [[nodiscard]] bool fails_requests() const;
+  /// Describes a new task against which the evidence points without deciding, or returns "".
+  [[nodiscard]] std::string suspicion() const;
+  [[nodiscard]] RequestWatch::Fate fate_of_old(Instant now) const;
   /// Returns true if the backend was busy up to the switch, and no request has reached a new task since.
-  [[nodiscard]] bool misses_requests(const std::string& backend) const { return judge_.misses_requests(backend); }
+  [[nodiscard]] bool misses_requests(const std::string& backend) const;
   /// Returns the names of the new tasks that have not been seen to serve a request.
   [[nodiscard]] std::vector<std::string> untested(const DeployTasks& tasks) const;
   /// Returns the name of a sidecar that no longer shows all its HAProxies, or "".
   [[nodiscard]] const std::string& unseen() const { return unseen_; }
-  /// Drops the casualty, if there is one.
-  void pardon();
 
  private:
   const Duration length_;
-  ChangeJudge judge_;
+  RequestWatch requests_;
+  LifeWatch lives_;
+  LifeWatch::Changed watched_;
   LostHaproxies lost_;
   std::string unseen_;
   bool has_begun_ = false;
+  bool has_returned_ = false;
+  Instant options_changed_at_ = kNever;
   Instant switched_at_ = kNever;
   Streak serving_;
   Streak tested_;  // This counts only the time outside a maintenance, in which every HAProxy is seen.

@@ -5,12 +5,14 @@
 #include <utility>
 
 #include "cli/control_text.h"
-#include "cli/judge/request_tally.h"
 
 namespace shoal::cli {
 namespace {
 
 using RotationKind = RenewedRotation::Kind;
+
+// Fewer failures may be stray errors.
+constexpr std::uint64_t kFailuresLeast = 3;
 
 /// Returns the number of HAProxies that consider the server healthy and usable.
 std::uint32_t proxies_using(const admin::Server& server) {
@@ -72,12 +74,14 @@ bool is_slot_coming_free(const ServerAtSidecar& full) {
 }
 
 bool fails_most_requests(const TaskRow& task) {
-  RequestTally tally;
+  std::uint64_t requests = 0;
+  std::uint64_t failures = 0;
   for (const ServerAtSidecar& each : task.servers) {
-    if (each.server->traffic && each.server->state != admin::ServerState::kGone)
-      tally += RequestTally::of(*each.server->traffic);
+    if (!each.server->traffic || each.server->state == admin::ServerState::kGone) continue;
+    requests += each.server->traffic->requests;
+    failures += std::uint64_t{each.server->traffic->errors} + each.server->traffic->retries;
   }
-  return tally.fails_most(0, 1);
+  return failures >= kFailuresLeast && 2 * failures > requests;
 }
 
 bool can_others_take_over(const TaskTable& table, const std::string& task, const std::set<std::string>& unfit) {

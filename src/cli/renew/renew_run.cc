@@ -65,6 +65,8 @@ class OneRenewal {
       before = std::move(cluster.value());
       watch_.take(before);
     }
+    if (const std::string why = why_no_totals(before); !why.empty() && announced.size() > 1)
+      client_.warn("the requests of renewed tasks cannot be watched (" + why + ")");
     if (!await_spare_slot(before)) return;
     if (std::string why = why_token_is_short(announced); !why.empty())
       return end(RenewResult::kRefused, std::move(why));
@@ -76,6 +78,7 @@ class OneRenewal {
       case RenewState::kReloaded: return succeed(RenewResult::kReloaded, task_.report.reason);
       case RenewState::kFailed:
         task_.result = RenewResult::kFailed;
+        if (task_.report.old_worker_serves) watch_.set_watched(task_, false);
         if (task_.report.doubt) task_.exit_code = kExitTemporary;
         if (task_.report.is_undone && !explain_undoing()) return;
         // Do not fetch the worker's output during a systemd reload, because we would print it back into the same
@@ -112,7 +115,7 @@ class OneRenewal {
   [[nodiscard]] std::string why_token_is_short(std::span<const TaskRenewal> tasks) const {
     const auto is_untouched = [](const TaskRenewal& task) { return task.result == RenewResult::kUntouched; };
     const int count = std::max(static_cast<int>(std::count_if(tasks.begin(), tasks.end(), is_untouched)), 1);
-    return client_.token_time().why_too_short(count * run_.probation + ChangeJudge::kAnswerWait);
+    return client_.token_time().why_too_short(count * run_.probation + RequestWatch::kVerdictWait);
   }
 
   /// This is no refusal, because such a task has no better way to get its new program.
@@ -346,6 +349,16 @@ void blame_renewed_task(const Casualty& casualty, std::vector<TaskRenewal>& task
   }
 }
 
+void excuse_failures(std::vector<TaskRenewal>& tasks) {
+  for (TaskRenewal& task : tasks) {
+    if (task.result != RenewResult::kFailed) continue;
+    excuse_by_outage(task.report);
+    task.exit_code = kExitTemporary;
+    // A task that was renewed keeps its new worker.
+    if (std::exchange(task.has_failed_since, false)) task.result = RenewResult::kUnknown;
+  }
+}
+
 /// Does what `shoal maint` does, and adds the outcome to the task's report.
 void put_into_maintenance(RenewClient& client, TaskRenewal& task) {
   if (!task.has_failed_since) fail_after_renewal(task, "fails most of its requests");
@@ -379,7 +392,7 @@ void take_out_failing(RenewClient& client, const RenewWatch& watch, std::vector<
     const TaskTable table(cluster.value());
     std::erase_if(untested, [&](TaskRenewal* task) {
       const bool is_casualty = casualty && casualty->task == task->name;
-      if (is_casualty && casualty->kind != Casualty::Kind::kFailsRequests) return true;
+      if (is_casualty && !watch.has_failed_requests()) return true;
       if (!is_casualty && !fails_most_requests(table.row(task->name))) return false;
       if (!can_others_take_over(table, task->name, unfit)) return false;
       put_into_maintenance(*client.at(task->socket), *task);
@@ -419,14 +432,23 @@ void renew_in_turn(RenewClient& client, const RenewRun& run, std::vector<TaskRen
   std::span<const TaskRenewal> unannounced = tasks;
   if (!should_continue) return;
   std::vector<TaskRenewal*> untested;
+  const TaskRenewal* last = nullptr;
   for (TaskRenewal* const task : in_order_of_renewal(client, tasks)) {
+    last = task;
     OneRenewal renewal(client_of(*task), run, watch, *task);
     renewal.renew(std::exchange(unannounced, {}));
     if (task->result == RenewResult::kRenewed && task->report.is_untested) untested.push_back(task);
     if (std::any_of(tasks.begin(), tasks.end(), is_untouched)) renewal.await_warm_up();
     if (!task->went_well() || watch.casualty()) break;
   }
-  if (watch.casualty()) blame_renewed_task(*watch.casualty(), tasks);
+  if (last == nullptr) return;
+  const std::optional<Casualty>& casualty = watch.casualty();
+  if (casualty) blame_renewed_task(*casualty, tasks);
+  // A task that has gone back by its own verdict has looked for an outage already.
+  const bool is_checked =
+      last->report.old_worker_serves && !last->report.is_undone && (!casualty || casualty->task == last->name);
+  if (is_checked && last->report.doubt) return;
+  if (!is_checked && watch.finds_outage(client_of(*last))) return excuse_failures(tasks);
   take_out_failing(client, watch, std::move(untested), tasks);
 }
 

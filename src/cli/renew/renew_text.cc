@@ -143,6 +143,12 @@ void fit_fix_to_output(admin::RenewReport& report) {
   fix.insert(0, std::string("mend the program and renew again") + (fix.empty() ? "" : "; "));
 }
 
+void excuse_by_outage(admin::RenewReport& report) {
+  report.doubt = "its requests have failed, but so do those of the old version";
+  report.reason = "the new worker has not shown that it works: " + *report.doubt;
+  report.fix = "look for a cause that both share, such as the database, and then repeat the change";
+}
+
 Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
   Outcome out;
   std::string renewed;
@@ -166,7 +172,9 @@ Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format) {
   }
   const auto went_well = [](const TaskRenewal& task) { return task.went_well(); };
   const bool is_incomplete = !std::all_of(tasks.begin(), tasks.end(), went_well);
-  if (is_incomplete && (out.exit_code == 0 || !renewed.empty())) out.exit_code = kExitFailed;
+  const auto has_doubt = [](const TaskRenewal& task) { return task.report.doubt.has_value(); };
+  const bool is_undecided = std::any_of(tasks.begin(), tasks.end(), has_doubt);
+  if (is_incomplete && (out.exit_code == 0 || (!renewed.empty() && !is_undecided))) out.exit_code = kExitFailed;
   for (const TaskRenewal& task : tasks) {
     if (!has_failure || task.result != RenewResult::kRenewed || !task.report.is_untested) continue;
     out.errors.push_back(task.name + ": it runs its new program, which no request has tested; renew it again too");

@@ -45,6 +45,9 @@ struct TaskRenewal {
 /// from the systemd journal.
 void fit_fix_to_output(admin::RenewReport& report);
 
+/// Turns the report of a new worker that has failed its requests into one of doubt, because the old version fails too.
+void excuse_by_outage(admin::RenewReport& report);
+
 [[nodiscard]] Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format);
 
 /// Returns the argv of a journalctl command that prints the failed worker's output, or an empty vector if the output

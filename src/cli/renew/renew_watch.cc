@@ -10,10 +10,13 @@ constexpr Duration kRenewLookPause = 500ms;
 
 void RenewWatch::take(const ClusterSnapshot& snapshot) {
   next_look_at_ = relay_.now() + kRenewLookPause;
-  judge_.on_snapshot(relay_.now(), snapshot);
+  if (!casualty()) lives_.on_snapshot(relay_.now(), snapshot, watched_);
+  requests_.on_snapshot(relay_.now(), snapshot, [this](const std::string& task, const admin::Server&) {
+    return watched_.contains(task) ? RequestWatch::Side::kNew : RequestWatch::Side::kOld;
+  });
   const TaskTable table(snapshot);
   is_any_warming_up_ = false;
-  for (const std::string& task : watched_) {
+  for (const auto& [task, crashes] : watched_) {
     for (const ServerAtSidecar& each : table.row(task).servers) {
       is_any_warming_up_ = is_any_warming_up_ || each.server->is_warming_up;
     }
@@ -21,7 +24,7 @@ void RenewWatch::take(const ClusterSnapshot& snapshot) {
 }
 
 void RenewWatch::look(RenewClient& task_client) {
-  if (watched_.empty() || relay_.now() < next_look_at_) return;
+  if ((watched_.empty() && !casualty()) || relay_.now() < next_look_at_) return;
   Result<ClusterSnapshot> snapshot = Error();
   if (!relay_.socket().empty()) snapshot = relay_.cluster();
   if (!snapshot.ok() && &task_client != &relay_) snapshot = task_client.cluster();
@@ -33,13 +36,18 @@ void RenewWatch::look(RenewClient& task_client) {
 
 void RenewWatch::set_watched(const TaskRenewal& task, bool is_watched) {
   if (is_watched) {
-    watched_.insert(task.name);
-    judge_.watch(task.name);
-    judge_.excuse_crashes(task.name, task.report.crashes.value_or(0));
+    watched_[task.name] = task.report.crashes.value_or(0);
   } else {
     watched_.erase(task.name);
-    judge_.forget(task.name);
   }
+}
+
+bool RenewWatch::finds_outage(RenewClient& task_client) {
+  if (!has_failed_requests()) return false;
+  requests_.on_return(relay_.now());
+  for (; requests_.fate_of_old(relay_.now()) == RequestWatch::Fate::kUnknown; relay_.pause(kRenewLookPause))
+    look(task_client);
+  return requests_.fate_of_old(relay_.now()) == RequestWatch::Fate::kFailsToo;
 }
 
 }  // namespace shoal::cli

@@ -75,6 +75,9 @@ void ServerTraffic::on_counters(Instant now, const haproxy::CountRow& row) {
   const bool has_base = read_at_ != kNever && (id_ == 0 || id_ == row.id);
   if (!has_base) ledger_.set_base(row);
   last_ = ledger_.add(row);
+  totals_ += last_;
+  totals_.asked += row.is_http ? last_.started : 0;
+  totals_.answers += last_.has_answered ? std::max(last_.timed, 1U) : 0;
   latest_.add(TrafficSums::of(last_), has_base ? share::fading(now - read_at_, kLatestMemory) : 0);
   if (last_.timed > 0) means_ms_ = {last_.mean_ms, means_ms_[0], means_ms_[1]};
   in_flight_ = row.in_flight;

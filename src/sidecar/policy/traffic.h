@@ -55,6 +55,13 @@ class ServerTraffic {
   /// Forgets the requests that are unanswered so far, so that they do not make the server look hung.
   void forget_unanswered();
 
+  /// Totals only grow, also when HAProxy is reloaded, until they wrap around.
+  struct Totals : Tally {
+    std::uint32_t asked = 0;    // Counts the HTTP requests that have begun.
+    std::uint32_t answers = 0;  // Counts the responses that have begun.
+  };
+  [[nodiscard]] const Totals& totals() const { return totals_; }
+
   // These accessors return values from the last reading.
   [[nodiscard]] std::uint64_t in_flight() const { return in_flight_; }
   [[nodiscard]] std::uint64_t total() const { return ledger_.started(); }
@@ -121,6 +128,7 @@ class ServerTraffic {
   std::array<std::uint32_t, 3> means_ms_{};  // The newest mean response time comes first.
   bool is_http_ = false;
   LedgerEntry last_;
+  Totals totals_;
   TrafficSums latest_;
   std::array<Bucket, kBuckets> buckets_{};
   RecentTally recent_;

@@ -15,6 +15,10 @@ unsigned whole_seconds(Duration time) {
 
 void add_counts(Instant now, const sidecar::ServerTraffic& from, admin::Traffic& to) {
   constexpr std::size_t kBuckets = sidecar::ServerTraffic::kBuckets;
+  const admin::Totals sum = to.totals.value_or(admin::Totals{});
+  const sidecar::ServerTraffic::Totals& more = from.totals();
+  to.totals = {sum.asked + more.asked, sum.answers + more.answers, sum.requests + more.requests,
+               sum.failures + more.failures(), sum.status_4xx + more.status_4xx};
   const sidecar::Tally recent = from.recent(now);
   to.aborts = to.aborts.value_or(0) + recent.aborts;
   to.status_4xx = to.status_4xx.value_or(0) + recent.status_4xx;

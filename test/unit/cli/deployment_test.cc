@@ -27,6 +27,11 @@ struct Task {
   std::string refusal{};
 };
 
+/// Returns the traffic of a server whose requests have all ended.
+admin::Traffic traffic_of(std::uint32_t requests, std::uint32_t errors = 0) {
+  return {.requests = requests, .errors = errors, .totals = admin::Totals{requests, requests, requests, errors}};
+}
+
 /// Simulates a cluster with one sidecar, which applies each traffic-splitting rule immediately. When the deployment
 /// runs the user's start command, the tasks in `started` join the cluster.
 struct Site {
@@ -49,7 +54,7 @@ struct Site {
     for (const std::string& backend : task.backends) {
       admin::Server& server = cluster.sidecars[0].servers.emplace_back();
       const bool serves = !task.is_backup && (backend != "web" || rule.wanted(rule.side_of(value_of)) > 0);
-      server.node = task.name;
+      server.node = server.server = task.name;
       server.pool = backend;
       server.tags = member.tags;
       server.backup = task.is_backup ? 1 : 0;
@@ -196,7 +201,7 @@ TEST_CASE_FIXTURE(Site, "a deployment names the new tasks that no request has te
   std::uint32_t requests = 0;
   meanwhile = [&](DeploySnapshot& seen) {
     for (admin::Server& server : seen.cluster.sidecars[0].servers) {
-      if (server.node == "near" && has_switched()) server.traffic.emplace().requests = requests += 5;
+      if (server.node == "near" && has_switched()) server.traffic = traffic_of(requests += 5);
     }
   };
   CHECK(deploy() == "done");
@@ -306,9 +311,7 @@ TEST_CASE_FIXTURE(Site, "a version that fails right after the switch is taken ba
   SUBCASE("it fails its requests") {
     meanwhile = [this](DeploySnapshot& seen) {
       if (!has_switched()) return;
-      admin::Traffic& traffic = seen.cluster.sidecars[0].servers.back().traffic.emplace();
-      traffic.requests = 10;
-      traffic.errors = 9;
+      seen.cluster.sidecars[0].servers.back().traffic = traffic_of(10, 9);
     };
   }
   CHECK(deploy() == "failed");
@@ -370,9 +373,7 @@ TEST_CASE_FIXTURE(Site, "a version that is ejected from its other backend fails 
     admin::Server& server = seen.cluster.sidecars[0].servers.back();
     if (server.node != "new") return;
     server.state = admin::ServerState::kEjected;
-    admin::Traffic& traffic = server.traffic.emplace();
-    traffic.window_ms = 20000;
-    traffic.requests = traffic.errors = 6;
+    server.traffic = traffic_of(6, 6);
   };
   CHECK(deploy() == "failed");
   CHECK(has_said("in the backend api"));
@@ -414,11 +415,37 @@ TEST_CASE_FIXTURE(Site, "the probation lasts longer while a new task has answere
   meanwhile = [&](DeploySnapshot& seen) {
     if (!has_switched()) return;
     admin::Server& server = seen.cluster.sidecars[0].servers.back();
-    server.requests = 50;
-    if (hangs && elapsed >= 20s) server.traffic.emplace().unanswered = 50;
+    server.traffic = {.totals = admin::Totals{.asked = 50}};
+    if (hangs && elapsed >= 20s) server.traffic->unanswered = 50;
   };
   CHECK(deploy() == (hangs ? "failed" : "done"));
   CHECK(task("old").is_alive == hangs);
+}
+
+TEST_CASE_FIXTURE(Site, "a deployment goes back undecided if the evidence stays weak, or the old version fails too") {
+  std::uint32_t old_errors = 0;
+  bool has_outage = false;
+  bool had_switched = false;
+  SUBCASE("two requests fail, and no more come") {}
+  SUBCASE("an outage begins in the probation") { has_outage = true; }
+  meanwhile = [&](DeploySnapshot& seen) {
+    std::vector<admin::Server>& servers = seen.cluster.sidecars[0].servers;
+    had_switched = had_switched || has_switched();
+    if (had_switched && !has_switched() && has_outage) old_errors += 10;
+    servers[0].traffic = traffic_of(100 + old_errors, old_errors);
+    if (had_switched && servers.size() > 1) servers[1].traffic = has_outage ? traffic_of(20, 20) : traffic_of(2, 2);
+  };
+  CHECK(deploy() == "unfinished");
+  CHECK(end.exit_code == kExitTemporary);
+  CHECK(has_said(has_outage ? "but so does the old version" : "seems to fail"));
+  CHECK((!has_switched() && task("old").is_alive));
+}
+
+TEST_CASE_FIXTURE(Site, "a deployment changes nothing if a sidecar has no totals") {
+  meanwhile = [](DeploySnapshot& seen) { seen.cluster.sidecars[0].servers[0].traffic.emplace(); };
+  CHECK(deploy() == "refused");
+  CHECK(has_said("too old"));
+  CHECK(steps.empty());
 }
 
 TEST_CASE_FIXTURE(Site, "a restarted sidecar that lacks the rule for a moment does not end the probation") {
@@ -613,11 +640,13 @@ TEST_CASE_FIXTURE(Site, "a new task that is ejected from another backend without
   started[0].backends.emplace_back("api");
   meanwhile = [](DeploySnapshot& seen) {
     for (admin::Server& server : seen.cluster.sidecars[0].servers) {
-      if (server.pool == "api") server.state = admin::ServerState::kEjected;
+      if (server.pool != "api") continue;
+      server.state = admin::ServerState::kEjected;
+      server.traffic = {.totals = admin::Totals{.asked = 5}};
     }
   };
   CHECK(deploy() == "failed");
-  CHECK(has_said("has been ejected from the backend api"));
+  CHECK(has_said("answers none in the backend api"));
   CHECK(task("old").is_alive);
 }
 

@@ -1,7 +1,7 @@
 # Tests the output of the CLI commands, and the command-line parser. The parser's tests use a small sample command
 # table; app/command_table_test.cc tests the real table.
 unit_cli_sources = files(
-  'change_judge_test.cc',
+  'probation_test.cc',
   'changed_variables_test.cc',
   'command_test.cc',
   'consent_text_test.cc',

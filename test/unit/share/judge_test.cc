@@ -8,7 +8,7 @@ namespace {
 /// Feeds a Judge the same request counts every second, and returns how many seconds it takes to find the new version
 /// clearly worse. Returns 0 if that does not happen within two minutes.
 int seconds_to_alarm(const SideCounts& each_second, bool has_control = true, const Limits& limits = {}) {
-  Judge judge(limits, {10000, 0});
+  Judge judge(rollout_criteria(limits), {10000, 0});
   for (int second = 1; second <= 120; ++second) {
     judge.add({.ended = each_second, .has_control = has_control});
     if (judge.clearly_worse({15s})) return second;
@@ -36,7 +36,7 @@ TEST_CASE("neither an outage of both sides nor a tolerated rate is evidence") {
 }
 
 TEST_CASE("a burst is a doubt that good requests clear") {
-  Judge judge({}, {10000, 0});
+  Judge judge(rollout_criteria({}), {10000, 0});
   for (int i = 0; i < 2; ++i) judge.add({{{50, 50}, {950, 0}}});
   CHECK(judge.in_doubt());
   CHECK(!judge.clearly_worse({15s}));
@@ -46,7 +46,7 @@ TEST_CASE("a burst is a doubt that good requests clear") {
 
 TEST_CASE("between tolerated and rejected counts there is a gap") {
   const auto after = [](const SideCounts& counts) {
-    Judge judge({}, {100000, 0});
+    Judge judge(rollout_criteria({}), {100000, 0});
     judge.add({counts});
     return judge;
   };
@@ -58,7 +58,7 @@ TEST_CASE("between tolerated and rejected counts there is a gap") {
 }
 
 TEST_CASE("an outage of both sides does not speak for the new one, but mending the old one's errors does") {
-  Judge judge({}, {});
+  Judge judge(rollout_criteria({}), {});
   for (int i = 0; i < 100; ++i) judge.add({{{50, 50}, {950, 950}}});
   CHECK(judge.requests(Judge::Period::kStep) == 0);
   judge.add({{{50, 0}, {950, 950}}});

@@ -215,7 +215,7 @@ def test_a_deployment_keeps_the_old_tasks_if_the_requests_end_with_the_switch(sc
     gate.touch()
     # One request that slips through at the switch is no evidence.
     wait_until(lambda: site.who() == "v2", 30, "the switch")
-    end(deploy, 0, ["no request has reached version=v2"])
+    end(deploy, 75, ["no request has reached version=v2", "serving now: version=v2"])
     site.deploy("--rollback")
     site.expect({APP: "v1"})
 

@@ -3,7 +3,7 @@ import os
 import pathlib
 
 from rig import POOL, PROGRAMS, PYTHON, check, hold_true, http_get, test, wait_until
-from rig.cli.commands import ask, end, run
+from rig.cli.commands import ask, begin, end, run
 from rig.clients import Traffic
 from rig.shares.deployments import background, behind_a_proxy, runs
 from rig.sticky_client import StickyClient
@@ -126,6 +126,33 @@ def test_evidence_a_version_that_begins_to_fail_late_in_the_probation_is_rejecte
         end(command, 1, ["switching back"])
     check(runs(old), "the old task was stopped")
     service.check_serves("old")
+
+
+@test(seconds=120)
+def test_evidence_an_outage_that_begins_in_the_probation_rejects_no_version(scene):
+    scene.has_probation = True
+    service = behind_a_proxy(scene)
+    old = start_serving(service)
+
+    def set_database(mode):
+        for name in ("old", "new"):
+            pathlib.Path(scene.path(f"{name}.mode")).write_text(mode, encoding="ascii")
+
+    with Traffic(service.port, rate=20, seconds=110) as traffic:
+        traffic.wait(40)
+        command = service.begin("version=v2", background(service.task("new", "v2")))
+        wait_until(lambda: any(name == "new" for _, _, name in list(traffic.answers)), 40, "the switch")
+        set_database("status=500")
+        end(command, 75, ["but so does the old version", "serving now: version=v1"])
+        check(runs(old), "the old task was stopped")
+
+        set_database("")
+        run(service.sidecar, "ready old")
+        traffic.wait(len(traffic.answers) + 300)
+        renewing = begin(old, "renew")
+        check(any("on probation" in line for line in renewing.stdout), "the probation has not begun")
+        set_database("status=500")
+        end(renewing, 75, ["but so do those of the old version", "the old worker is still serving"])
 
 
 @test(seconds=120)

@@ -83,6 +83,15 @@ def test_renew_waits_for_the_warm_up_although_members_of_1_0_0_lack_its_field(sc
 
 
 @test(seconds=120, home="extra", needs_released=True)
+def test_no_change_passes_unjudged_because_a_proxy_of_1_0_0_lacks_the_totals(scene):
+    site = site_of(scene, one(), SHOAL, SHORT)
+    with site.traffic():
+        run(site.proxy, f"deploy {POOL} version=c", 1, ["nothing was changed", "too old"])
+        site.install("v2", status=500)
+        run(site.proxy, "renew a", 75, ["too old", "the old worker is still serving"])
+
+
+@test(seconds=120, home="extra", needs_released=True)
 def test_a_task_that_an_operator_took_out_at_a_proxy_of_1_0_0_is_unready_and_stops(scene):
     site = site_of(scene, one(), SHOAL, SHORT)
     b = site.tasks[1]

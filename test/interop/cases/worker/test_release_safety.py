@@ -136,7 +136,7 @@ def test_a_fix_that_fails_every_page_is_rejected_although_the_busiest_page_faile
     with site.traffic(rate=40, paths=("/broken", "/broken", "/")) as traffic:
         traffic.wait(120)
         site.install("v2", status=500)
-        run(site.proxy, "renew a", 1, ["more than the old version", "the old worker is still serving"])
+        run(site.proxy, "renew a", 1, ["fails most of its requests", "the old worker is still serving"])
         site.install("v3")
         traffic.wait(120)
         run(site.proxy, "renew a")

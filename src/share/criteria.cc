@@ -1,0 +1,46 @@
+#include "share/criteria.h"
+
+#include <algorithm>
+
+#include "share/rule.h"
+
+namespace shoal::share {
+namespace {
+
+// 4xx responses count in a probation only if the old version has shown, by this many, that the requests can succeed.
+constexpr std::uint64_t kServedLeast = 10;
+
+std::optional<Test> test_of(std::optional<std::uint16_t> rise) {
+  return rise ? std::optional(Test{{1, static_cast<double>(*rise) / kWhole}}) : std::nullopt;
+}
+
+}  // namespace
+
+Criteria rollout_criteria(const Limits& limits, bool has_old_tasks) {
+  Criteria out{.limits = limits};
+  out.test(Symptom::kErrors) = Test{.margin = has_old_tasks ? kErrorMargin : Margin{1, 0.2}, .usual_max = 0.5};
+  if (!has_old_tasks) {
+    if (limits.rise_of_4xx) out.test(Symptom::kStatus4xx) = Test{{1, 0.8}};
+    return out;
+  }
+  out.test(Symptom::kStatus4xx) = test_of(limits.rise_of_4xx);
+  out.test(Symptom::kStatus3xx) = test_of(limits.rise_of_3xx);
+  out.test(Symptom::kAborts) = test_of(limits.rise_of_aborts);
+  // By Markov's inequality, up to 1/slowdown of a good version's samples can exceed `slowdown` times the mean response
+  // time. Tolerate that fraction of slow samples, clamped to between 30% and 50%.
+  if (limits.slowdown) out.test(Symptom::kSlow) = Test{{1, std::clamp(1 / *limits.slowdown, 0.3, 0.5)}};
+  return out;
+}
+
+/// If the old version had no bad requests, each of an unbroken series adds about 2 to the evidence. So two errors are a
+/// doubt, and three are trouble. Clients cause 4xx responses too, so those need ten and twenty.
+Criteria probation_criteria(const Counts& earlier, double part) {
+  Criteria out;
+  const double usual = part_of(earlier, &Counts::failures).share();
+  out.test(Symptom::kErrors) = Test{half_as_good(part), {}, 3, 5.5, 2.5, half_as_good().above(usual)};
+  if (earlier.requests >= kServedLeast + earlier.failures + earlier.status_4xx)
+    out.test(Symptom::kStatus4xx) = Test{{.lost = 0.9 * part}, {}, 20, 7, 18};
+  return out;
+}
+
+}  // namespace shoal::share
