@@ -60,7 +60,7 @@ executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories
   dependencies: sidecar_sim_dep)
 
 # One folder for each further simulator. The suite `sample` has as many of their seeds as the quick build runs in seconds.
-foreach folder : ['address_reuse', 'config_file', 'drain', 'ejection', 'etcd_outage', 'laws', 'loader', 'releases',
-  'renewals', 'rollout', 'port_moves', 'routes', 'rules', 'silent_host', 'trust', 'versions']
+foreach folder : ['address_reuse', 'changes', 'config_file', 'drain', 'ejection', 'etcd_outage', 'laws', 'loader',
+  'releases', 'renewals', 'rollout', 'port_moves', 'routes', 'rules', 'silent_host', 'trust', 'versions']
   subdir(folder)
 endforeach

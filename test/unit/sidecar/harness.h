@@ -117,6 +117,10 @@ class Harness {
     core->on_keys_read(now, outbox_);
     settle();
   }
+  void count_requests() {
+    core->count_requests(now, outbox_);
+    settle();
+  }
   void cluster_ready() {
     core->on_cluster_ready(now, outbox_);
     settle();
