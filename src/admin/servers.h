@@ -19,7 +19,7 @@ namespace shoal::admin {
 /// that they begin again at 0 after a restart of the sidecar, and after 2^32.
 struct Totals {
   std::uint32_t asked = 0;     // This counts the HTTP requests that the server has been sent.
-  std::uint32_t answers = 0;   // This counts the responses that have begun.
+  std::uint32_t answers = 0;   // This counts the HTTP responses that have begun.
   std::uint32_t requests = 0;  // This counts the attempts that have ended, and includes the next two.
   std::uint32_t failures = 0;  // Failures are errors plus retries.
   std::uint32_t status_4xx = 0;

@@ -32,7 +32,7 @@ void ProbationWatch::poll(bool may_have_company) {
     version_ = 0;
   }
   if (ticket == 0 && !awaits_old_worker()) return;
-  if (ticket == 0) run_.requests.on_return(now);
+  if (ticket == 0) run_.requests.on_return(now, renewer_.needs_own_port(run_.ticket));
   const bool is_exposed = renewer_.is_exposed() && settings_.probation > Duration{};
   if (is_exposed) run_.exposed_at = now;
   const double part = !is_exposed ? 0 : renewer_.shares_socket() ? kPartOfSharedSocket : 1;

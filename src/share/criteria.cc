@@ -16,6 +16,10 @@ std::optional<Test> test_of(std::optional<std::uint16_t> rise) {
 
 }  // namespace
 
+Outcomes errors_without_4xx(const Counts& counts) {
+  return part_of({counts.requests - std::min(counts.requests, counts.status_4xx), counts.failures}, &Counts::failures);
+}
+
 Criteria rollout_criteria(const Limits& limits, bool has_old_tasks) {
   Criteria out{.limits = limits};
   out.test(Symptom::kErrors) = Test{.margin = has_old_tasks ? kErrorMargin : Margin{1, 0.2}, .usual_max = 0.5};
@@ -36,8 +40,8 @@ Criteria rollout_criteria(const Limits& limits, bool has_old_tasks) {
 /// doubt, and three are trouble. Clients cause 4xx responses too, so those need ten and twenty.
 Criteria probation_criteria(const Counts& earlier, double part) {
   Criteria out;
-  const double usual = part_of(earlier, &Counts::failures).share();
-  out.test(Symptom::kErrors) = Test{half_as_good(part), {}, 3, 5.5, 2.5, half_as_good().above(usual)};
+  const double usual = errors_without_4xx(earlier).share();
+  out.test(Symptom::kErrors) = Test{half_as_good(part), {}, 3, 5.5, 2.5, half_as_good().above(usual), true};
   if (earlier.requests >= kServedLeast + earlier.failures + earlier.status_4xx)
     out.test(Symptom::kStatus4xx) = Test{{.lost = 0.9 * part}, {}, 20, 7, 18};
   return out;

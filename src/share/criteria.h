@@ -30,6 +30,7 @@ struct Test {
   double evidence_of_doubt = 2;
   // If the old side has a greater fraction of bad requests, that is an outage, even if its history is as bad.
   double usual_max = 1;
+  bool skips_4xx = false;  // True if requests with a 4xx status count neither as good nor as bad.
 };
 
 struct Criteria {
@@ -38,6 +39,9 @@ struct Criteria {
 
   [[nodiscard]] std::optional<Test>& test(Symptom symptom) { return tests[static_cast<std::size_t>(symptom)]; }
 };
+
+/// Returns the requests that a probation judges by their errors. A scanner's 404s must not pass for successes.
+[[nodiscard]] Outcomes errors_without_4xx(const Counts& counts);
 
 /// Without old tasks to compare with, only blatant failure counts.
 [[nodiscard]] Criteria rollout_criteria(const Limits& limits, bool has_old_tasks = true);

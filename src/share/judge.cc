@@ -122,7 +122,8 @@ Judge::Judge(const Criteria& criteria, const Counts& earlier) : limits_(criteria
   }
   track(Symptom::kSlow).recovery = track(Symptom::kAborts).recovery = kSlowRecovery;
   for (const auto& [symptom, bad] : kCounted) {
-    const Outcomes usual = part_of(earlier, bad).at_most(kPeerTrialsPerSecond * seconds_of(kUsualMemory));
+    const Outcomes usual =
+        track(symptom).outcomes_of(earlier, bad).at_most(kPeerTrialsPerSecond * seconds_of(kUsualMemory));
     if (!track(symptom).is_unusual(usual)) track(symptom).usual = usual;
   }
 }
@@ -139,7 +140,9 @@ void Judge::add(const Sample& sample) {
     for (Track& each : tracks_) each.checkpoints = {each.checkpoints[1], {each.comparison, each.periods}};
   }
   for (const auto& [symptom, bad] : kCounted) {
-    track(symptom).add(part_of(sample.ended.new_side, bad), part_of(sample.ended.old_side, bad), sample, has_control_);
+    Track& each = track(symptom);
+    each.add(each.outcomes_of(sample.ended.new_side, bad), each.outcomes_of(sample.ended.old_side, bad), sample,
+             has_control_);
   }
   pace_.add(sample);
   // Ignore response times during a common outage, because errors return quickly. The threshold for a slow request

@@ -95,6 +95,9 @@ class Judge {
 
     void add(const Outcomes& own, const Outcomes& peers, const Sample& sample, bool has_control);
     void note_failures(const Outcomes& own, const Outcomes& peers, bool has_control);
+    [[nodiscard]] Outcomes outcomes_of(const Counts& counts, std::uint64_t Counts::*bad) const {
+      return test.skips_4xx ? errors_without_4xx(counts) : part_of(counts, bad);
+    }
     [[nodiscard]] bool is_unusual(const Outcomes& sample) const;
     [[nodiscard]] bool is_worse(double evidence, Duration lasting, double bad_min = 0) const;
     [[nodiscard]] double tolerated(Period period) const;

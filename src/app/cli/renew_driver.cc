@@ -81,7 +81,9 @@ class RenewDriver final : public cli::RenewClient {
   void say(const std::string& step) override {
     if (!client_.format.json) static_cast<void>(client_.host.print(plain_text(step) + "\n"));
   }
-  void warn(const std::string& problem) override { client_.host.print_problem(plain_text("warning: " + problem)); }
+  void print_warning(const std::string& problem) override {
+    client_.host.print_problem(plain_text("warning: " + problem));
+  }
 
  private:
   Client client_;

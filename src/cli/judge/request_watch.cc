@@ -27,15 +27,22 @@ constexpr Duration kSilenceMost = 8s;
 constexpr Duration kFirstSilenceMost = 14s;
 constexpr Duration kSuspiciousSilence = 3s;
 constexpr int kResponseTimesMost = 4;
-constexpr std::uint64_t kUnansweredLeast = 3;
+constexpr double kUnansweredLeast = 3;
+constexpr std::uint64_t kOpenLeast = 5;
 
 // After a return, the rejected version's last requests are counted within this time.
 constexpr Duration kReturnTime = 1s;
 // The old version then gets this long for this many requests.
 constexpr Duration kFateWait = 8s;
-constexpr std::uint64_t kFateRequests = 40;
+constexpr double kFateRequests = 40;
+// With this much evidence, the old version has failed too, even if it recovers a moment later.
+constexpr double kEvidenceOfOutage = 6;
 
-share::Outcomes errors_of(const Counts& counts) { return part_of(counts, &Counts::failures); }
+share::Outcomes errors_of(const Counts& counts) { return share::errors_without_4xx(counts); }
+
+share::Outcomes unserved_of(const Counts& counts) {
+  return part_of({counts.requests, counts.failures + counts.status_4xx}, &Counts::failures);
+}
 
 Counts counts_of(const admin::Totals& totals) {
   return {.requests = totals.requests,
@@ -84,6 +91,7 @@ void RequestWatch::read(const admin::SidecarServers& sidecar, const admin::Serve
   sum.hangs = sum.hangs || traffic.unanswered > 0U;
   sum.is_ejected = sum.is_ejected || server.state == admin::ServerState::kEjected;
   sum.past.all += counts_of(totals);
+  sum.past.asked += totals.asked;
   sum.past.window += {.requests = traffic.requests,
                       .failures = std::uint64_t{traffic.errors} + traffic.retries,
                       .status_4xx = traffic.status_4xx.value_or(0)};
@@ -97,6 +105,7 @@ void RequestWatch::remember(const std::string& backend, const Reading& old) {
   // A sidecar that has restarted knows less than we do.
   if (old.past.all.requests >= past.all.requests) {
     past.all = old.past.all;
+    past.asked = old.past.asked;
     past.window = old.past.window;
   }
   past.seen += old.fresh;
@@ -134,9 +143,13 @@ void RequestWatch::on_snapshot(Instant now, const ClusterSnapshot& snapshot, con
     casualty_ = {key.first, std::move(what)};
     failed_backend_ = key.second;
   }
-  if (returned_at_ != kNever && read_at_ >= returned_at_ + kReturnTime) {
+  if (casualty_ && read_at_ >= returned_at_) {
     since_return_.fresh += old[failed_backend_].fresh;
     since_return_.asked += old[failed_backend_].asked;
+    const share::Outcomes seen = old_since_return();
+    const double evidence = share::Margin{}.evidence(seen, old_before_return());
+    has_old_failed_ =
+        has_old_failed_ || (seen.share() > 0.5 && seen.bad > kStrayErrors && evidence >= kEvidenceOfOutage);
   }
   read_at_ = now;
 }
@@ -149,8 +162,7 @@ std::string RequestWatch::judge(Instant now, const CohortKey& key, const Reading
   Past& past = pasts_[key.second];
   if (found == cohorts_.end() || found->second.part != part) {
     past.is_final = true;
-    Counts usual = past.usual();
-    usual.timed = 0;
+    const Counts usual = past.usual();
     const share::Judge judge(share::probation_criteria(usual, part), usual);
     if (found == cohorts_.end()) found = cohorts_.emplace(key, Cohort{judge}).first;
     found->second.judge = judge;
@@ -159,61 +171,88 @@ std::string RequestWatch::judge(Instant now, const CohortKey& key, const Reading
   Cohort& cohort = found->second;
   if (is_reached) cohort.reached_at = now;
   cohort.counts += own.fresh;
-  cohort.unanswered = own.fresh.timed > 0 ? 0 : cohort.unanswered + own.asked;
-  share::Sample sample{.ended = {own.fresh, old.fresh},
-                       .new_in_flight = cohort.unanswered,
-                       .span = std::max<Duration>(now - read_at_, 100ms),
-                       .has_control = false};
-  // Without an answer, a request can only have failed or been given up.
-  if (own.fresh.timed == 0)
-    sample.ended.new_side.aborts = own.fresh.requests - std::min(own.fresh.requests, own.fresh.failures);
-  cohort.judge.add(sample);
+  cohort.in_flight = own.in_flight;
+  const Duration span = std::max<Duration>(now - read_at_, 100ms);
+  cohort.judge.add({.ended = {own.fresh, old.fresh}, .span = span, .has_control = false});
+
+  // A worker may answer a monitor, and hang on every page. The old version may never have answered some long polls.
+  const auto unanswered_of = [](std::uint64_t asked, std::uint64_t answers) {
+    return share::Outcomes{static_cast<double>(asked), static_cast<double>(asked) - static_cast<double>(answers)};
+  };
+  const double tolerated =
+      share::half_as_good(part).above(std::max(0.0, unanswered_of(past.asked, past.all.timed).share()));
+  const share::Outcomes fresh = unanswered_of(own.asked, own.fresh.timed);
+  const bool was_silent = cohort.unanswered.bad >= kUnansweredLeast;
+  cohort.unanswered = cohort.unanswered + fresh;
+  if (cohort.unanswered.share() <= tolerated) {
+    cohort.unanswered = {};
+    cohort.silent_for = {};
+  } else if (was_silent && (own.fresh.timed == 0 || fresh.share() > tolerated)) {
+    cohort.silent_for += span;
+  }
 
   const bool has_mostly_failed = cohort.judge.beyond_margin(share::Judge::Period::kStep).has_value();
   const std::optional<Symptom> symptom = cohort.judge.worse_for(has_mostly_failed ? Duration{} : kFailuresLast);
   if (symptom == Symptom::kStatus4xx) return "answers nearly all of its requests with a 4xx status";
   if (symptom) return "fails most of its requests";
   const bool is_silent = silence_of(cohort, key.second) >= (cohort.counts.timed > 0 ? kSilenceMost : kFirstSilenceMost);
-  // A server that hangs can be ejected before it is reported as hanging, and then gets no requests that would show it.
-  const bool is_out = own.is_ejected && !old.is_ejected && cohort.unanswered >= kUnansweredLeast;
-  return (own.hangs || is_silent || is_out) && !old.hangs && !past.hangs ? "accepts requests and answers none" : "";
+  // A sidecar compares the server with its peers, and may eject it before it reports a hang. It does not allow for a
+  // cold start. In TCP mode, in which nothing counts as asked, its finding is all that there is.
+  const bool is_accused = own.hangs || (own.is_ejected && !old.is_ejected);
+  const bool is_found = cohort.unanswered.requests > 0 ? is_accused && cohort.silent_for >= kSilenceMost
+                                                       : own.hangs && cohort.counts.timed == 0;
+  return (is_silent || is_found) && !old.hangs && !past.hangs ? "accepts requests and answers few or none" : "";
 }
 
 Duration RequestWatch::silence_of(const Cohort& cohort, const std::string& backend) const {
   const Past& past = pasts_.find(backend)->second;
-  const Duration silence = cohort.judge.pace().stalled_for();
+  const Duration silence = cohort.silent_for;
   return past.response_time && !past.hangs && silence >= kResponseTimesMost * *past.response_time ? silence
                                                                                                   : Duration{};
 }
 
-RequestWatch::Fate RequestWatch::fate_of_old(Instant now) const {
-  if (!casualty_) return Fate::kServes;
-  if (returned_at_ == kNever) return Fate::kUnknown;
-  const bool is_late = now - returned_at_ >= kReturnTime + kFateWait;
-  const Past& past = pasts_.find(failed_backend_)->second;
-  const auto bad_of = [](const Counts& some) {
-    return errors_of({.requests = some.requests, .failures = some.failures + some.status_4xx});
-  };
-  // The responses to long polls from before the return prove nothing, so we count the requests that have come since.
+void RequestWatch::on_return(Instant now, bool is_clean) {
+  if (returned_at_ == kNever) returned_at_ = is_clean ? now : now + kReturnTime;
+}
+
+/// The responses to long polls from before the return prove nothing, so we count the requests that have come since.
+share::Outcomes RequestWatch::old_since_return() const {
   Counts counts = since_return_.fresh;
   if (since_return_.asked > 0) counts.requests = std::min(counts.requests, since_return_.asked);
-  const share::Outcomes outcomes = bad_of(counts);
-  // The shorter periods may include the start of the outage.
-  const share::Outcomes before = std::min(bad_of(past.all), bad_of(past.usual()),
-                                          [](const auto& a, const auto& b) { return a.share() < b.share(); });
-  const bool fails = outcomes.share() > share::half_as_good().above(before.share()) ||
-                     (outcomes.share() > 0.5 && share::Margin{}.evidence(outcomes, before) > kEvidenceOfChange);
-  const bool has_enough = counts.timed > 0 && counts.requests >= (outcomes.bad == 0 ? 2 : kFateRequests);
-  if (!is_late && !has_enough) return Fate::kUnknown;
-  const bool hangs = counts.timed == 0 && since_return_.asked >= kUnansweredLeast &&
-                     kFateWait >= kResponseTimesMost * past.response_time.value_or(kFateWait);
+  return unserved_of(counts);
+}
+
+share::Outcomes RequestWatch::old_before_return() const {
+  const Past& past = pasts_.find(failed_backend_)->second;
+  const share::Outcomes all = unserved_of(past.all);
+  const share::Outcomes usual = unserved_of(past.usual());
+  return all.share() <= usual.share() ? all : usual;
+}
+
+RequestWatch::Fate RequestWatch::fate_of_old(Instant now) const {
+  if (!casualty_) return Fate::kServes;
+  if (has_old_failed_) return Fate::kFailsToo;
+  if (returned_at_ == kNever) return Fate::kUnknown;
+  const share::Outcomes seen = old_since_return();
+  const share::Outcomes before = old_before_return();
+  const bool is_mute = 2 * since_return_.fresh.timed < since_return_.asked;
+  const bool has_enough = !is_mute && seen.requests >= (seen.bad == 0 ? 2 : kFateRequests);
+  if (!has_enough && now - returned_at_ < kFateWait) return Fate::kUnknown;
+  const bool fails = seen.share() > share::half_as_good().above(before.share()) ||
+                     (seen.share() > 0.5 && share::Margin{}.evidence(seen, before) > kEvidenceOfChange);
+  const Duration usual_time = pasts_.find(failed_backend_)->second.response_time.value_or(kFateWait);
+  const bool hangs = is_mute && static_cast<double>(since_return_.asked) >= kUnansweredLeast &&
+                     kFateWait >= kResponseTimesMost * usual_time;
   return fails || hangs ? Fate::kFailsToo : Fate::kServes;
 }
 
 bool RequestWatch::awaits_verdict() const {
   return std::any_of(cohorts_.begin(), cohorts_.end(), [](const auto& entry) {
     const Cohort& cohort = entry.second;
-    return cohort.judge.has_shown(Symptom::kErrors) || cohort.judge.in_doubt() || cohort.unanswered >= kUnansweredLeast;
+    // In TCP mode, a sidecar takes some seconds to tell a hang from connections that stay open.
+    const bool has_only_open = cohort.counts.requests + cohort.counts.timed == 0 && cohort.in_flight >= kOpenLeast;
+    return cohort.judge.has_shown(Symptom::kErrors) || cohort.judge.in_doubt() || has_only_open ||
+           cohort.unanswered.bad >= kUnansweredLeast;
   });
 }
 
@@ -234,7 +273,8 @@ bool RequestWatch::sees_mostly_errors() const {
 
 bool RequestWatch::has_served(const std::string& task) const {
   return std::any_of(cohorts_.begin(), cohorts_.end(), [&task](const auto& entry) {
-    return entry.first.first == task && errors_of(entry.second.counts).good() > 0;
+    const Counts& counts = entry.second.counts;
+    return entry.first.first == task && std::max(counts.requests, counts.timed) > counts.failures;
   });
 }
 

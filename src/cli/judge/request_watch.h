@@ -37,9 +37,10 @@ class RequestWatch {
 
   /// A Past is what the old version has shown in one backend before the new one got requests.
   struct Past {
-    share::Counts all{};     // These are the totals of its servers.
-    share::Counts window{};  // These cover 10 to 20 s.
-    share::Counts seen{};    // These have ended between our snapshots.
+    share::Counts all{};      // These are the totals of its servers.
+    share::Counts window{};   // These cover 10 to 20 s.
+    share::Counts seen{};     // These have ended between our snapshots.
+    std::uint64_t asked = 0;  // This belongs to `all`.
     std::optional<Duration> response_time{};
     bool hangs = false;
     bool is_final = false;
@@ -56,7 +57,8 @@ class RequestWatch {
   /// `part` is the fraction of a new server's requests that the new version gets.
   void on_snapshot(Instant now, const ClusterSnapshot& snapshot, const SideOf& side_of, double part = 1);
   /// Call this when the requests have returned to the old version because of the casualty. Later calls are ignored.
-  void on_return(Instant now) { returned_at_ = earlier(returned_at_, now); }
+  /// `is_clean` is false if the old servers may show the rejected version's failures for another moment.
+  void on_return(Instant now, bool is_clean = false);
 
   /// Returns the first task that has failed its requests. Later snapshots do not change it.
   [[nodiscard]] const std::optional<Casualty>& casualty() const { return casualty_; }
@@ -68,7 +70,7 @@ class RequestWatch {
   [[nodiscard]] std::optional<Casualty> suspect() const;
   /// Returns true if a new task fails most of its requests, even if the old version's errors excuse that.
   [[nodiscard]] bool sees_mostly_errors() const;
-  /// Returns true if the task has finished a request with the new version, and has not failed it.
+  /// Returns true if the task has answered a request with the new version, and has not failed it.
   [[nodiscard]] bool has_served(const std::string& task) const;
   /// Returns true if a new task has had a request at `time` or later. An empty `backend` stands for all.
   [[nodiscard]] bool is_reached_since(Instant time, const std::string& backend = {}) const;
@@ -89,7 +91,10 @@ class RequestWatch {
     share::Judge judge;
     double part = 1;
     share::Counts counts{};
-    std::uint64_t unanswered = 0;
+    std::uint64_t in_flight = 0;
+    // These count the requests, and those without an answer, since the cohort last answered about as many as usual.
+    share::Outcomes unanswered{};
+    Duration silent_for{};
     Instant reached_at{};
   };
   /// A Mark is a server's last reading.
@@ -101,10 +106,13 @@ class RequestWatch {
 
   void read(const admin::SidecarServers& sidecar, const admin::Server& server, double part, Reading& sum);
   void remember(const std::string& backend, const Reading& old);
+  [[nodiscard]] share::Outcomes old_since_return() const;
+  /// Returns the old version's requests before any outage. Here a 4xx status is bad too.
+  [[nodiscard]] share::Outcomes old_before_return() const;
   /// Says how the cohort has failed, or returns an empty string.
   [[nodiscard]] std::string judge(Instant now, const CohortKey& key, const Reading& own, const Reading& old,
                                   double part);
-  /// Returns how long the cohort has answered nothing, or 0 if the old version took about as long for an answer.
+  /// Returns how long the cohort has left most requests unanswered, or 0 if the old version may have done so too.
   [[nodiscard]] Duration silence_of(const Cohort& cohort, const std::string& backend) const;
 
   std::map<std::string, Mark> marks_;  // The key names the sidecar and the server.
@@ -116,6 +124,7 @@ class RequestWatch {
   std::string failed_backend_;
   Instant returned_at_ = kNever;
   Reading since_return_;
+  bool has_old_failed_ = false;
 };
 
 }  // namespace shoal::cli

@@ -66,7 +66,7 @@ class OneRenewal {
       watch_.take(before);
     }
     if (const std::string why = why_no_totals(before); !why.empty() && announced.size() > 1)
-      client_.warn("the requests of renewed tasks cannot be watched (" + why + ")");
+      client_.print_warning("the requests of renewed tasks cannot be watched (" + why + ")");
     if (!await_spare_slot(before)) return;
     if (std::string why = why_token_is_short(announced); !why.empty())
       return end(RenewResult::kRefused, std::move(why));
@@ -123,7 +123,7 @@ class OneRenewal {
     const Result<ClusterSnapshot> cluster = client_.cluster();
     if (!cluster.ok()) return;
     for (const auto& [backend, tasks] : emptied_backends(cluster.value().servers(), {task_.name})) {
-      client_.warn(
+      client_.print_warning(
           task_.name + " stops its worker first, and no other task serves " + backend +
           "; requests will fail meanwhile, because HAProxy lacks the hold (`shoal doctor` shows how to add it)");
     }
@@ -137,9 +137,9 @@ class OneRenewal {
       for (const ServerAtSidecar& each : table.row(task.name).servers) {
         if (task.result != RenewResult::kUntouched || !each.server->is_backend_in_maintenance) continue;
         if (!backends.insert(each.server->pool).second) continue;
-        client_.warn("the backend " + each.server->pool +
-                     " is in maintenance, which leaves the renewal untested: a new worker "
-                     "that gets no requests passes its probation");
+        client_.print_warning("the backend " + each.server->pool +
+                              " is in maintenance, which leaves the renewal untested: a new worker "
+                              "that gets no requests passes its probation");
       }
     }
   }
@@ -207,7 +207,7 @@ class OneRenewal {
       say(task_.report.reason);
       // The task judges its own traffic too, but may be unable to ask the sidecars. Outside the probation, a planned
       // drain would look like a failure.
-      if (!watch_.casualty()) watch_.set_watched(task_, task_.report.probation_ms.has_value());
+      watch_.set_watched(task_, task_.report.probation_ms.has_value());
       watch_.look(client_);
       return false;
     };
@@ -235,7 +235,7 @@ class OneRenewal {
       report.warning = admin::stale_directory_warning("the unit's WorkingDirectory", unit);
     }
     if (report.state == RenewState::kRenewed) say("the new worker runs in " + *report.directory);
-    if (report.warning) client_.warn(task_.name + ": " + *report.warning);
+    if (report.warning) client_.print_warning(task_.name + ": " + *report.warning);
   }
 
   /// After a casualty, this also asks the task to go back to its old worker.

@@ -69,7 +69,7 @@ class RenewClient {
   virtual void add_lines_from_journal(admin::LastOutput& output) = 0;
 
   virtual void say(const std::string& step) = 0;
-  virtual void warn(const std::string& problem) = 0;
+  virtual void print_warning(const std::string& problem) = 0;
 };
 
 /// Leaves each task's result in `tasks`.

@@ -144,7 +144,7 @@ void fit_fix_to_output(admin::RenewReport& report) {
 }
 
 void excuse_by_outage(admin::RenewReport& report) {
-  report.doubt = "its requests have failed, but so do those of the old version";
+  report.doubt = "its requests fail or wait, but so do those of the old version";
   report.reason = "the new worker has not shown that it works: " + *report.doubt;
   report.fix = "look for a cause that both share, such as the database, and then repeat the change";
 }

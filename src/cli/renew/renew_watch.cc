@@ -14,6 +14,8 @@ void RenewWatch::take(const ClusterSnapshot& snapshot) {
   requests_.on_snapshot(relay_.now(), snapshot, [this](const std::string& task, const admin::Server&) {
     return watched_.contains(task) ? RequestWatch::Side::kNew : RequestWatch::Side::kOld;
   });
+  // The next poll undoes the renewal in progress.
+  if (requests_.casualty()) requests_.on_return(relay_.now());
   const TaskTable table(snapshot);
   is_any_warming_up_ = false;
   for (const auto& [task, crashes] : watched_) {
@@ -44,7 +46,6 @@ void RenewWatch::set_watched(const TaskRenewal& task, bool is_watched) {
 
 bool RenewWatch::finds_outage(RenewClient& task_client) {
   if (!has_failed_requests()) return false;
-  requests_.on_return(relay_.now());
   for (; requests_.fate_of_old(relay_.now()) == RequestWatch::Fate::kUnknown; relay_.pause(kRenewLookPause))
     look(task_client);
   return requests_.fate_of_old(relay_.now()) == RequestWatch::Fate::kFailsToo;

@@ -77,7 +77,7 @@ void ServerTraffic::on_counters(Instant now, const haproxy::CountRow& row) {
   last_ = ledger_.add(row);
   totals_ += last_;
   totals_.asked += row.is_http ? last_.started : 0;
-  totals_.answers += last_.has_answered ? std::max(last_.timed, 1U) : 0;
+  totals_.answers += row.is_http ? last_.timed : 0;
   latest_.add(TrafficSums::of(last_), has_base ? share::fading(now - read_at_, kLatestMemory) : 0);
   if (last_.timed > 0) means_ms_ = {last_.mean_ms, means_ms_[0], means_ms_[1]};
   in_flight_ = row.in_flight;

@@ -58,7 +58,7 @@ class ServerTraffic {
   /// Totals only grow, also when HAProxy is reloaded, until they wrap around.
   struct Totals : Tally {
     std::uint32_t asked = 0;    // Counts the HTTP requests that have begun.
-    std::uint32_t answers = 0;  // Counts the responses that have begun.
+    std::uint32_t answers = 0;  // Counts the HTTP responses that have begun.
   };
   [[nodiscard]] const Totals& totals() const { return totals_; }
 

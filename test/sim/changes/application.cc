@@ -50,6 +50,10 @@ Response Application::serve(Instant now, int host, std::uint16_t port) {
   Worker& worker = *takers[rng_.below(takers.size())];
   worker.first_request_at = earlier(worker.first_request_at, now);
 
+  // A version that hangs does so on unknown pages too.
+  const bool hangs = is_faulty(now, worker) && scenario_.fault == Fault::kHangs;
+  if (scenario_.has_scanner && !rng_.one_in(3) && !hangs) return {Kind::kRefusal, kResponseTime, &worker};
+  if (scenario_.has_monitor && rng_.one_in(10)) return {Kind::kOk, kResponseTime, &worker};
   const bool is_broken = has_outage || rng_.below(std::uint64_t{100}) < scenario_.broken_percent;
   const bool is_long = scenario_.has_long_polls && rng_.one_in(5);
   Response response{is_broken ? Kind::kError : Kind::kOk, is_long && !is_broken ? kLongPollTime : kResponseTime};

@@ -169,7 +169,7 @@ class Client final : public cli::RenewClient {
   void add_lines_from_journal(admin::LastOutput&) override {}
 
   void say(const std::string& step) override { world_.note(step); }
-  void warn(const std::string& problem) override { world_.note(problem); }
+  void print_warning(const std::string& problem) override { world_.note(problem); }
 
  private:
   World& world_;
@@ -202,7 +202,7 @@ Report renew(World& world) {
 
 Report run_command(World& world) {
   if (world.scenario.deploys()) return Deploy(world).run();
-  const Report first = renew(world);
+  Report first = renew(world);
   if (first.exit_code == 0 || world.scenario.disturbance != Disturbance::kSecondAttempt) return first;
   world.note(first.message);
   return renew(world);

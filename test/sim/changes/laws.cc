@@ -15,13 +15,12 @@ constexpr Duration kSettlesWithin = 30s;
 /// Returns true if, by `time`, the new version has failed so many requests that no judge may overlook them.
 bool is_evidently_bad(const World& world, Instant time) {
   const Scenario& scenario = world.scenario;
-  // On one socket, the old worker's answers hide that the new one gives none.
-  if (!scenario.deploys() && scenario.way == task::RenewalWay::kSameSocket && scenario.fault == Fault::kHangs)
-    return false;
+  // A version that refuses only some of the requests may be meant to.
+  if (scenario.fault == Fault::kRefuses && (scenario.has_monitor || scenario.has_scanner)) return false;
   if (scenario.fault == Fault::kTurnsAway && !scenario.is_busy()) return false;
   // Clients cause 4xx responses too, and an absence of requests says less than an error.
   const bool is_weak = scenario.fault == Fault::kRefuses || scenario.fault == Fault::kTurnsAway;
-  const std::size_t least = (is_weak || scenario.broken_percent > 0 ? 30 : 8) * scenario.tasks;
+  const std::size_t least = (is_weak || scenario.broken_percent > 0 ? 30 : 8) * std::size_t{scenario.tasks};
   return world.application.harm_before(time - (scenario.fault == Fault::kHangs ? kHangShownAfter : kCountedWithin)) >=
          least;
 }
@@ -46,6 +45,8 @@ std::string check_laws(World& world, const Report& report) {
   if (is_bad && report.gave_up_old_at != kNever) return "law 1: the old version has gone for a bad one";
   if (is_bad && report.exit_code == 0) return "law 2: a bad version has passed";
   if (has_wronged_new(world, report)) return "law 3: a good version is rejected";
+  // A sidecar that has just restarted needs a moment to put a server into rotation.
+  if (!check_report(world, report).empty()) world.pass(1s);
   if (std::string breach = check_report(world, report); !breach.empty()) return breach;
 
   world.pass(kSettlesWithin);

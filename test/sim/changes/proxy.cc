@@ -69,6 +69,7 @@ void Proxy::remember(const std::string& memory) {
 
 std::optional<admin::SidecarServers> Proxy::list() {
   if (!has_sidecar_) return std::nullopt;
+  finish_requests();
   stage_.count_requests();
   admin::SidecarServers out;
   out.name = kSidecar;
@@ -148,6 +149,15 @@ void Proxy::finish(const Request& request) {
   counters.time_ms += static_cast<std::uint64_t>(to_ms(request.response.after));
 }
 
+void Proxy::finish_requests() {
+  std::erase_if(open_, [this](Request request) {
+    const Worker* const worker = request.response.worker;
+    if (worker != nullptr && !worker->accepts) request = {request.server, {Response::Kind::kNone}, now()};
+    if (request.ends_at <= now()) finish(request);
+    return request.ends_at <= now();
+  });
+}
+
 void Proxy::add_counters(const std::string& line, std::string& answer) {
   if (answer_by_number(stage_.haproxy(), line, requests_, answer)) return;
   answer = "# pxname,svname,iid,qcur,scur,stot,hrsp_2xx,hrsp_4xx,hrsp_5xx,eresp,rtime,cookie,algo,\n";
@@ -169,12 +179,7 @@ void Proxy::add_counters(const std::string& line, std::string& answer) {
 
 void Proxy::pass(Duration time) {
   application_.is_counted = has_sidecar_;
-  std::erase_if(open_, [this](Request request) {
-    const Worker* const worker = request.response.worker;
-    if (worker != nullptr && !worker->accepts) request = {request.server, {Response::Kind::kNone}, now()};
-    if (request.ends_at <= now()) finish(request);
-    return request.ends_at <= now();
-  });
+  finish_requests();
   for (std::int64_t ms = 0; ms < to_ms(time); ++ms) {
     if (rng_.below(std::uint64_t{1000}) < scenario_.per_second) send_request();
   }

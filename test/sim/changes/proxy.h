@@ -62,6 +62,7 @@ class Proxy final : sidecar::TagSource {
   void apply_rule(bool is_new);
   void send_request();
   void finish(const Request& request);
+  void finish_requests();
   void add_counters(const std::string& line, std::string& answer);
 
   const Scenario& scenario_;

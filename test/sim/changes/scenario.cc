@@ -40,6 +40,8 @@ Scenario Scenario::draw(Rng& rng) {
   // A rollout takes an old version that fails most requests for an outage, and stays undecided.
   if (out.command == Command::kDeployInSteps) out.broken_percent = std::min(out.broken_percent, 30U);
   out.has_long_polls = rng.one_in(8);
+  out.has_scanner = out.is_busy() && out.broken_percent == 0 && out.command != Command::kDeployInSteps && rng.one_in(4);
+  out.has_monitor = out.is_busy() && out.broken_percent == 0 && rng.one_in(4);
 
   if (rng.one_in(2))
     out.fault = pick(rng, {Fault::kErrors, Fault::kErrors, Fault::kHangs, Fault::kRefuses, Fault::kCrashes});
@@ -62,6 +64,8 @@ std::string Scenario::text() const {
   out += ", " + std::to_string(tasks) + " tasks, " + std::to_string(per_second) + "/s";
   if (broken_percent > 0) out += ", " + std::to_string(broken_percent) + "% broken";
   if (has_long_polls) out += ", long polls";
+  if (has_scanner) out += ", scanner";
+  if (has_monitor) out += ", monitor";
   if (ejects) out += ", ejection";
   out += ", " + word(fault, {"good", "errors", "hangs", "400", "crashes", "breaks the route", "turns away"});
   if (fault != Fault::kNone && fault_after > Duration{}) out += " after " + std::to_string(to_ms(fault_after)) + " ms";

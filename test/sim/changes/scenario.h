@@ -45,6 +45,8 @@ struct Scenario {
   std::uint32_t per_second = 0;
   std::uint32_t broken_percent = 0;  // Both versions fail this part of the requests.
   bool has_long_polls = false;
+  bool has_scanner = false;  // Two in three requests get 404 from any version.
+  bool has_monitor = false;  // One in ten requests is served by any version.
 
   Fault fault = Fault::kNone;
   Duration fault_after{};  // A new worker serves well for this long after its first request.

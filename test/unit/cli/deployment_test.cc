@@ -646,7 +646,7 @@ TEST_CASE_FIXTURE(Site, "a new task that is ejected from another backend without
     }
   };
   CHECK(deploy() == "failed");
-  CHECK(has_said("answers none in the backend api"));
+  CHECK(has_said("answers few or none in the backend api"));
   CHECK(task("old").is_alive);
 }
 

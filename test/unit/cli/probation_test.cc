@@ -11,7 +11,7 @@ namespace {
 using Fate = RequestWatch::Fate;
 using Side = RequestWatch::Side;
 constexpr const char* kFails = "fails most of its requests";
-constexpr const char* kHangs = "accepts requests and answers none";
+constexpr const char* kHangs = "accepts requests and answers few or none";
 
 /// Simulates one sidecar with the tasks "old" and "new" in one backend.
 struct Pair {
@@ -184,6 +184,11 @@ TEST_CASE_FIXTURE(Pair, "after a return, the old version shows whether the new o
   Fate expected = Fate::kFailsToo;
   Duration wait = 1s;
   SUBCASE("it fails") { serve(false, 50, 50); }
+  SUBCASE("it fails for a moment") {
+    serve(false, 5, 5);
+    look();
+    serve(false, 50, 0);
+  }
   SUBCASE("it hangs") {
     totals[0].asked += 50;
     wait = 10s;
@@ -207,7 +212,9 @@ TEST_CASE("a probation believes a sidecar that finds a hang, unless the old vers
     pair.totals[1].asked = 20;
     pair.traffic[1].unanswered = 20;
     if (is_common) pair.traffic[0].unanswered = 20;
-    CHECK(pair.look() == (is_common ? "" : kHangs));
+    CHECK(pair.look().empty());
+    CHECK(pair.look(6s).empty());  // It may be cold.
+    CHECK(pair.look(2s) == (is_common ? "" : kHangs));
   }
 }
 
@@ -244,6 +251,40 @@ TEST_CASE_FIXTURE(Pair, "a probation notices a task that falls silent, unless th
   }
   CHECK(requests.awaits_verdict());
   CHECK(look() == verdict);
+}
+
+TEST_CASE_FIXTURE(Pair, "a monitor's answered requests hide no hang, unless the old version left as many unanswered") {
+  serve(false, 100, 0);
+  traffic[0].response_ms = 20;
+  const char* verdict = kHangs;
+  SUBCASE("the old version has answered all") {}
+  SUBCASE("the old version had long polls that clients gave up") {
+    totals[0].asked += 900;
+    verdict = "";
+  }
+  change();
+  for (int second = 0; second < 10; ++second) {
+    serve(true, 1, 0);
+    totals[1].asked += 9;
+    look();
+  }
+  CHECK(look() == verdict);
+}
+
+TEST_CASE_FIXTURE(Pair, "in TCP mode, a probation waits for the sidecar's word on connections that stay open") {
+  change();
+  server(true).requests_now = 5;
+  CHECK(look().empty());
+  CHECK(requests.awaits_verdict());
+  traffic[1].unanswered = 5;
+  CHECK(look() == kHangs);
+}
+
+TEST_CASE_FIXTURE(Pair, "a scanner's 404s hide no errors") {
+  serve(false, 100, 0, 80);
+  change();
+  serve(true, 25, 5, 20);
+  CHECK(look() == kFails);
 }
 
 TEST_CASE_FIXTURE(Pair, "a probation notices each way in which a task can die, but not the crashes before the change") {

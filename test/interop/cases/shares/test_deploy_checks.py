@@ -80,7 +80,7 @@ def test_deploy_takes_back_a_version_that_crashes_or_hangs_in_its_probation(scen
     scene.has_probation = True
     service, old = with_old_task(scene, "v1")
     Traffic(service.port, rate=20, seconds=150)
-    for version, mode, reason in (("v2", "crash=120", "exited with status 1"), ("v3", "delay=60", "answers none")):
+    for version, mode, reason in (("v2", "crash=120", "exited with status 1"), ("v3", "delay=60", "few or none")):
         bad = service.task(f"bad-{version}", version, mode, {"task": {"drain_timeout": "1s"}})
         service.deploy(f"version={version}", background(bad), 1, [reason, "switching back"])
         check(runs(old), "the old task was stopped")

@@ -97,7 +97,7 @@ def test_a_worker_that_turns_unhealthy_or_hangs_fails_its_probation(scene):
         site.expect("a v1")
         check(not traffic.failed(), f"requests have failed: {traffic.failed()}")
         site.install("v3", hangs=True)
-        run(site.proxy, "renew a", 1, ["answers none", "the old worker is still serving"])
+        run(site.proxy, "renew a", 1, ["answers few or none", "the old worker is still serving"])
     site.expect("a v1")
 
 
