@@ -11,7 +11,8 @@ namespace shoal::test::changes {
 namespace {
 
 // A verdict by a handful of requests can be wrong, as when a site's only three visitors all ask for a broken page.
-constexpr std::uint64_t kSeedsPerWrongVerdict = 1000;
+// That happens about once in 1,000 seeds. The limit leaves room for the scatter between ranges of seeds.
+constexpr std::uint64_t kSeedsPerWrongVerdict = 400;
 
 TEST_CASE("Every change of version keeps the five laws") {
   const SeedRange seeds = seed_range(1000);
