@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/renew/renew_rotation.h"
+
 namespace shoal::change {
 
 cli::ClusterSnapshot own_snapshot(std::string_view name, std::vector<admin::SidecarServers> lists) {
@@ -13,12 +15,6 @@ cli::ClusterSnapshot own_snapshot(std::string_view name, std::vector<admin::Side
   self.status = admin::MemberState::kAlive;
   self.tags = {{"role", "task"}};
   return snapshot;
-}
-
-bool has_current_port(const admin::Server& server, const Task& task) {
-  const auto is_its = [&server](std::uint32_t port) { return server.address.ends_with(":" + std::to_string(port)); };
-  const std::vector<std::uint32_t> ports = task.ports();
-  return std::any_of(ports.begin(), ports.end(), is_its);
 }
 
 void PortWitness::follow() {
@@ -53,7 +49,7 @@ void PortWitness::read_lists() {
     for (const auto& [sidecar, server] : table.row(task_.name()).servers) {
       if (sidecar != &list) continue;
       users_.insert(list.name);
-      const bool is_current = has_current_port(*server, task_);
+      const bool is_current = cli::has_one_of(*server, task_.ports());
       has_current = has_current || (is_current && server->state != admin::ServerState::kGone);
       uses_other = uses_other || (!is_current && server->proxies_in_rotation > 0);
     }

@@ -17,8 +17,6 @@ namespace shoal::change {
 
 /// Returns a snapshot whose only member is the task `name`, which lets a cli::TaskTable recognise its keys in etcd.
 [[nodiscard]] cli::ClusterSnapshot own_snapshot(std::string_view name, std::vector<admin::SidecarServers> lists);
-/// Returns true if the server has one of the ports that the task announces now.
-[[nodiscard]] bool has_current_port(const admin::Server& server, const Task& task);
 
 class PortWitness {
  public:

@@ -80,7 +80,7 @@ void ProbationWatch::take_baseline(const cli::ClusterSnapshot& snapshot) {
 Side ProbationWatch::side_of(const std::string& task, const admin::Server& server) const {
   if (task != task_.name()) return run_.peers.contains(server.address) && ticket_ != 0 ? Side::kOld : Side::kNeither;
   // An old worker that is stopped first may cut requests, which must not excuse the new one.
-  if (!has_current_port(server, task_) || renewer_.is_between_workers()) return Side::kNeither;
+  if (!cli::has_one_of(server, task_.ports()) || renewer_.is_between_workers()) return Side::kNeither;
   if (ticket_ == 0 || run_.exposed_at == kNever) return Side::kOld;
   return run_.part > 0 ? Side::kNew : Side::kNeither;
 }

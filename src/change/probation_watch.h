@@ -32,7 +32,7 @@ class ProbationWatch {
   [[nodiscard]] bool awaits_baseline() const;
   /// Returns what is wrong with the new worker, if anything.
   [[nodiscard]] const std::optional<cli::Casualty>& casualty() const;
-  /// Returns the evidence against the new worker that has decided nothing so far, or an empty string.
+  /// Says why the new worker is suspect although it has not been rejected, or returns an empty string.
   [[nodiscard]] std::string doubt() const;
   [[nodiscard]] bool fails_as_before() const;
   /// Returns what the task has seen of the HAProxies and of the new worker's answers.

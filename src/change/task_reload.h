@@ -65,7 +65,7 @@ class TaskReload {
   class Driver {
    public:
     [[nodiscard]] virtual Instant now() const = 0;
-    /// Calls advance() at this time.
+    /// Sets a timer that calls TaskReload::advance() at the time `at`.
     virtual void wake_at(Instant at) = 0;
 
     [[nodiscard]] virtual bool is_renewing() const = 0;

@@ -41,9 +41,16 @@ Criteria rollout_criteria(const Limits& limits, bool has_old_tasks) {
 Criteria probation_criteria(const Counts& earlier, double part) {
   Criteria out;
   const double usual = errors_without_4xx(earlier).share();
-  out.test(Symptom::kErrors) = Test{half_as_good(part), {}, 3, 5.5, 2.5, half_as_good().above(usual), true};
+  out.test(Symptom::kErrors) = Test{.margin = half_as_good(part),
+                                    .proven = {},
+                                    .bad_min = 3,
+                                    .evidence_of_trouble = 5.5,
+                                    .evidence_of_doubt = 2.5,
+                                    .usual_max = half_as_good().above(usual),
+                                    .skips_4xx = true};
   if (earlier.requests >= kServedLeast + earlier.failures + earlier.status_4xx)
-    out.test(Symptom::kStatus4xx) = Test{{.lost = 0.9 * part}, {}, 20, 7, 18};
+    out.test(Symptom::kStatus4xx) =
+        Test{.margin = {.lost = 0.9 * part}, .proven = {}, .bad_min = 20, .evidence_of_doubt = 18};
   return out;
 }
 

@@ -28,7 +28,7 @@ struct Test {
   double bad_min = 5;
   double evidence_of_trouble = 7;  // Chance reaches these two about once in 1,100 and in 7 tries.
   double evidence_of_doubt = 2;
-  // If the old side has a greater fraction of bad requests, that is an outage, even if its history is as bad.
+  // If more than this fraction of the old version's requests are bad, that counts as an outage and not as its norm.
   double usual_max = 1;
   bool skips_4xx = false;  // True if requests with a 4xx status count neither as good nor as bad.
 };

@@ -308,7 +308,8 @@ void TrustSettings::complete(Loaded& loaded) const {
   }
   if (!grant || config.role != Role::kTask) return;
   if (!config.gossip.enabled) return add_warning(loaded, problem_with(*source_, "has no effect: gossip is off"));
-  const std::string objection = objection_of_token(config);
+  const std::string objection =
+      config.gossip.enabled ? objection_of_token(config.trust.token, backends_of(config.task)) : "";
   if (!objection.empty()) add_warning(loaded, {{}, "trust.token", objection});
 }
 
@@ -323,10 +324,6 @@ void refuse_forgotten_requirement(Loaded& loaded) {
                            std::string("trust.require_token is not set, but this ") +
                                (config.proxy.is_on ? "proxy" : "sidecar") + " has required tokens before, as " + mark +
                                " shows; add --require-token, or --require-token=false to trust any member"});
-}
-
-std::string objection_of_token(const config::Config& config) {
-  return config.gossip.enabled ? objection_of_token(config.trust.token, backends_of(config.task)) : "";
 }
 
 std::string objection_of_token(std::string_view token, const std::vector<config::TaskBackend>& backends) {

@@ -92,7 +92,6 @@ inline constexpr std::string_view kRememberedKeysPrefix = "keys-";
 void withhold_operators_rights(const config::Loaded& loaded, std::vector<std::string>& environment);
 
 /// Says which of a task's routes or backends its token does not allow, or returns an empty string.
-[[nodiscard]] std::string objection_of_token(const config::Config& config);
 [[nodiscard]] std::string objection_of_token(std::string_view token, const std::vector<config::TaskBackend>& backends);
 
 }  // namespace shoal::app

@@ -37,17 +37,14 @@ bool clients_stay_behind(const admin::ShareAnswer& answer, std::string_view back
 
 void Probation::on_snapshot(Instant now, const DeployTasks& tasks, const ClusterSnapshot& cluster) {
   using Side = RequestWatch::Side;
-  for (const DeployTask& task : tasks) {
-    if (has_begun_ && task.is_new() && task.is_healthy) watched_[task.name] = 0;
-  }
+  if (has_begun_) watch_healthy(tasks);
   lives_.on_snapshot(now, cluster, watched_);
   const bool has_old = count_where(tasks, [](const DeployTask& task) { return task.is_old() && task.is_healthy; }) > 0;
   requests_.on_snapshot(now, cluster, [&](const std::string& name, const admin::Server&) {
     const DeployTask* const task = find_task(tasks, name);
     if (task == nullptr) return Side::kNeither;
     if (has_begun_ ? watched_.contains(name) : task->is_new() && has_old) return Side::kNew;
-    const bool has_old_options = options_changed_at_ == kNever || has_returned_;
-    return !task->has_new_tag && has_old_options ? Side::kOld : Side::kNeither;
+    return !task->has_new_tag && options_changed_at_ == kNever ? Side::kOld : Side::kNeither;
   });
   unseen_.clear();
   for (const admin::SidecarServers& sidecar : cluster.sidecars) {
@@ -56,11 +53,15 @@ void Probation::on_snapshot(Instant now, const DeployTasks& tasks, const Cluster
   }
 }
 
-/// StartWatch has dealt with all failures so far. Some of the tasks that have the new tag may be failing leftovers of
-/// an earlier attempt, so only the healthy ones are judged.
 void Probation::begin(const DeployTasks& tasks) {
   has_begun_ = true;
   watched_.clear();
+  watch_healthy(tasks);
+}
+
+/// StartWatch has dealt with all failures before the switch. Some of the tasks that have the new tag may be failing
+/// leftovers of an earlier attempt, so a task is judged only once it has been healthy.
+void Probation::watch_healthy(const DeployTasks& tasks) {
   for (const DeployTask& task : tasks) {
     if (task.is_new() && task.is_healthy) watched_[task.name] = 0;
   }
@@ -74,7 +75,7 @@ void Probation::after_rollout(Instant now, const DeployTasks& tasks, const Clust
 }
 
 void Probation::on_return(Instant now) {
-  has_returned_ = true;
+  options_changed_at_ = kNever;
   requests_.on_return(now);
 }
 

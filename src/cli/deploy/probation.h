@@ -82,6 +82,8 @@ class Probation {
   [[nodiscard]] const std::string& unseen() const { return unseen_; }
 
  private:
+  void watch_healthy(const DeployTasks& tasks);
+
   const Duration length_;
   RequestWatch requests_;
   LifeWatch lives_;
@@ -89,8 +91,7 @@ class Probation {
   LostHaproxies lost_;
   std::string unseen_;
   bool has_begun_ = false;
-  bool has_returned_ = false;
-  Instant options_changed_at_ = kNever;
+  Instant options_changed_at_ = kNever;  // This is kNever while the old version's route options apply.
   Instant switched_at_ = kNever;
   Streak serving_;
   Streak tested_;  // This counts only the time outside a maintenance, in which every HAProxy is seen.

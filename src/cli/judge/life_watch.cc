@@ -1,17 +1,16 @@
 #include "cli/judge/life_watch.h"
 
-#include <algorithm>
 #include <charconv>
 #include <utility>
 
+#include "cli/renew/renew_rotation.h"
 #include "share/rule.h"
 
 namespace shoal::cli {
 
 void LifeWatch::on_snapshot(Instant now, const ClusterSnapshot& snapshot, const Changed& changed) {
   const TaskTable table(snapshot);
-  const auto has_list = [](const admin::SidecarServers& sidecar) { return sidecar.error.empty(); };
-  const bool knows_servers = std::any_of(snapshot.sidecars.begin(), snapshot.sidecars.end(), has_list);
+  const bool knows_servers = has_answering_sidecar(snapshot);
   for (const auto& [name, row] : table.rows()) {
     const Life life = life_of(row);
     Life& last = lives_.try_emplace(name, life).first->second;

@@ -40,7 +40,7 @@ class RequestWatch {
     share::Counts all{};      // These are the totals of its servers.
     share::Counts window{};   // These cover 10 to 20 s.
     share::Counts seen{};     // These have ended between our snapshots.
-    std::uint64_t asked = 0;  // This belongs to `all`.
+    std::uint64_t asked = 0;  // This counts the HTTP requests that those servers were sent in all.
     std::optional<Duration> response_time{};
     bool hangs = false;
     bool is_final = false;
@@ -79,7 +79,8 @@ class RequestWatch {
  private:
   /// This is what one snapshot shows of some servers.
   struct Reading {
-    share::Counts fresh;  // These requests have ended since the previous snapshot. `timed` counts the answers.
+    // These requests have ended since the previous snapshot. `fresh.timed` counts the responses that have begun.
+    share::Counts fresh;
     std::uint64_t asked = 0;
     std::uint64_t in_flight = 0;
     bool hangs = false;  // True if a sidecar says so.

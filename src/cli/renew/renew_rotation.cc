@@ -28,8 +28,7 @@ const admin::Server* best_server_of(const TaskRow& task, const std::string& side
   for (const ServerAtSidecar& each : task.servers) {
     const admin::Server& server = *each.server;
     if (each.sidecar->name != sidecar || server.pool != backend || server.state == admin::ServerState::kGone) continue;
-    const auto is_its = [&server](std::uint32_t port) { return server.address.ends_with(":" + std::to_string(port)); };
-    if (!ports.empty() && std::none_of(ports.begin(), ports.end(), is_its)) continue;
+    if (!ports.empty() && !has_one_of(server, ports)) continue;
     if (best == nullptr || proxies_using(server) > proxies_using(*best)) best = &server;
   }
   return best;
@@ -52,6 +51,11 @@ RenewedRotation judge_new_server(const admin::SidecarServers& sidecar, const std
 }
 
 }  // namespace
+
+bool has_one_of(const admin::Server& server, std::span<const std::uint32_t> ports) {
+  const auto is_its = [&server](std::uint32_t port) { return server.address.ends_with(":" + std::to_string(port)); };
+  return std::any_of(ports.begin(), ports.end(), is_its);
+}
 
 bool has_answering_sidecar(const ClusterSnapshot& snapshot) {
   return std::any_of(snapshot.sidecars.begin(), snapshot.sidecars.end(),

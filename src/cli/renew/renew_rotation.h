@@ -24,6 +24,8 @@ struct RenewedRotation {
   std::string note{};  // This says why the task gets no requests. It is empty if the task serves everywhere.
 };
 
+/// Returns true if the server's address has one of these ports.
+[[nodiscard]] bool has_one_of(const admin::Server& server, std::span<const std::uint32_t> ports);
 [[nodiscard]] bool has_answering_sidecar(const ClusterSnapshot& snapshot);
 
 /// Returns a server of the task whose backend has no slot left for the new worker's port, or null.

@@ -45,7 +45,7 @@ struct TaskRenewal {
 /// from the systemd journal.
 void fit_fix_to_output(admin::RenewReport& report);
 
-/// Turns the report of a new worker that has failed its requests into one of doubt, because the old version fails too.
+/// Rewrites the report of a failed renewal as undecided. Call this if the old version fails its requests too.
 void excuse_by_outage(admin::RenewReport& report);
 
 [[nodiscard]] Outcome tell_renewals(const std::vector<TaskRenewal>& tasks, Format format);
