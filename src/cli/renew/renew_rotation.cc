@@ -11,8 +11,9 @@ namespace {
 
 using RotationKind = RenewedRotation::Kind;
 
-// Fewer failures may be stray errors.
-constexpr std::uint64_t kFailuresLeast = 3;
+// Fewer failures may be stray errors. The second number applies if no request has succeeded.
+constexpr std::uint64_t kFailuresLeast = 5;
+constexpr std::uint64_t kFailuresLeastAlone = 3;
 
 /// Returns the number of HAProxies that consider the server healthy and usable.
 std::uint32_t proxies_using(const admin::Server& server) {
@@ -85,7 +86,7 @@ bool fails_most_requests(const TaskRow& task) {
     requests += each.server->traffic->requests;
     failures += std::uint64_t{each.server->traffic->errors} + each.server->traffic->retries;
   }
-  return failures >= kFailuresLeast && 2 * failures > requests;
+  return failures >= (failures >= requests ? kFailuresLeastAlone : kFailuresLeast) && 2 * failures > requests;
 }
 
 bool can_others_take_over(const TaskTable& table, const std::string& task, const std::set<std::string>& unfit) {
