@@ -25,6 +25,9 @@ struct Totals {
   std::uint32_t status_4xx = 0;
 };
 
+/// A worker counts as busy if its Traffic has this many requests.
+inline constexpr std::uint32_t kBusyRequests = 20;
+
 /// Traffic counts the requests to one server that ended in the last `window_ms`, summed over all HAProxies. Each
 /// attempt of a retried request counts separately.
 struct Traffic {

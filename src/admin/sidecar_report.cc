@@ -51,6 +51,7 @@ void visit(V& v, ProposalReport& x) {
   v("unclaimed", x.unclaimed);
   v("must_wait", x.must_wait);
   v("leaving", x.leaving);
+  v("is_quiet", x.is_quiet);
 }
 
 template <typename V>

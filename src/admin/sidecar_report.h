@@ -45,7 +45,7 @@ struct FailedSidecar {
   std::int64_t failed_for_ms = 0;
 };
 
-/// A ProposalReport says how far a task's changed routes have come. See route::Router::Progress.
+/// A ProposalReport says how far a task's changed routes have come. See route::Progress.
 struct ProposalReport {
   bool is_in_force = false;
   bool is_final = false;
@@ -53,6 +53,7 @@ struct ProposalReport {
   std::vector<std::string> unclaimed{};
   bool must_wait = false;  // True if the report's refusal will end by itself.
   std::vector<std::string> leaving{};
+  bool is_quiet = false;  // True if the backend has had fewer than kBusyRequests recent requests.
 };
 
 struct SidecarReport {

@@ -4480,7 +4480,6 @@ SECTIONS {
     *(.rodata._ZZN5shoal3app15ReportResponder*.str*)
     *(.rodata._ZZN5shoal3app15UnitEnvironment*.str*)
     *(.rodata._ZZN5shoal3app16print_repeatedly*.str*)
-    *(.rodata._ZZN5shoal3app19remove_added_routes*.str*)
     *(.rodata._ZZN5shoal3app21describes_local_shoal*.str*)
     *(.rodata._ZZN5shoal3app26has_code_without_reuseaddr*.str*)
     *(.rodata._ZZN5shoal3app7LegoRun*.str*)

@@ -15,8 +15,6 @@ using Side = cli::RequestWatch::Side;
 constexpr Duration kBaselineWait = 1s;
 // While two workers accept on one socket, HAProxy counts them as one server, and each gets about half of its requests.
 constexpr double kPartOfSharedSocket = 0.5;
-// A worker counts as busy if a sidecar's report has this many requests.
-constexpr std::uint32_t kBusyRequests = 20;
 // A rejected worker's requests have left the sidecars' reports of recent traffic after this time.
 constexpr Duration kRejectedTrafficAge = 1min;
 
@@ -69,7 +67,7 @@ void ProbationWatch::take_baseline(const cli::ClusterSnapshot& snapshot) {
     if (!server.traffic) continue;
     const admin::Traffic& traffic = *server.traffic;
     if (table.task_of(server) == task_.name()) {
-      run_.was_busy = run_.was_busy || traffic.requests >= kBusyRequests;
+      run_.was_busy = run_.was_busy || traffic.requests >= admin::kBusyRequests;
     } else if (2 * (std::uint64_t{traffic.errors} + traffic.retries) < traffic.requests) {
       run_.peers.insert(server.address);
     }

@@ -82,10 +82,16 @@ void TaskReload::follow() {
   for (std::size_t i = 0; i < routes.size(); ++i) {
     routes[i].routes = route::with_added_protection(routes[i].routes, read[i].routes);
   }
-  routes_.follow(routes, step_ != Step::kProtects && !driver_.are_settings_undecided());
+  routes_.follow(routes, are_routes_final());
   narrow_token();
   // The request may have waited for a renewal that has just ended. Its answer must not come in the middle of an event.
   if (step_ == Step::kWaits && !driver_.is_renewing() && !is_changing_routes()) driver_.wake_at(driver_.now());
+}
+
+/// The proxies keep every protection of a trial until it ends. The one that only a rejected release has asked for must
+/// not turn away the clients of the next release, so that trial ends before the new worker starts.
+bool TaskReload::are_routes_final() const {
+  return !driver_.are_settings_undecided() && (step_ != Step::kProtects || last_read_ != backends_of(config_.task));
 }
 
 void TaskReload::narrow_token() {
@@ -130,8 +136,15 @@ bool TaskReload::take_step() {
   if (routes_.is_busy()) return false;
   if (!routes_.outcome().fault.empty()) {
     on_route_fault(routes_.outcome().fault);
+  } else if (step_ == Step::kProposes && routes_.outcome().has_clients &&
+             locks_all_clients_out(proposed_, backends_of(config_.task))) {
+    // The probation would miss those clients, and reject the new worker, and both lists would stay.
+    answer({"its new allow has no address in common with the present one, which is admitting clients",
+            "reload with the addresses of both lists first, or restart the task"});
   } else if (step_ == Step::kProposes && has_new_protection(proposed_, routes_.announced())) {
     step_ = Step::kProtects;
+    follow();
+  } else if (step_ == Step::kProtects && routes_.is_on_trial() && are_routes_final()) {
     follow();
   } else {
     apply();
@@ -181,14 +194,7 @@ void TaskReload::load() {
     if (!fault.empty()) return on_route_fault(fault);
   }
   step_ = driver_.is_renewing() || is_changing_routes() ? Step::kWaits : Step::kProposes;
-  if (step_ == Step::kWaits) return;
-  if (locks_all_clients_out(proposed_, backends_of(config_.task))) {
-    return answer(
-        {"its new allow has no address in common with the present one, and a client must pass both until "
-         "the reload has succeeded",
-         "reload with the addresses of both lists first, or restart the task"});
-  }
-  routes_.propose(proposed_);
+  if (step_ == Step::kProposes) routes_.propose(proposed_);
 }
 
 bool TaskReload::lacks_wanted_protection() const {

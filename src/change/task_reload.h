@@ -2,7 +2,7 @@
 //
 // A service manager's reload applies every change or none. SIGHUP applies what it can, and logs the rest. Changed
 // routes are first shown to the proxies. They then follow the worker that serves, except that a new protection applies
-// before the new worker starts, and is never undone (route/added_protection.h).
+// before the new worker starts, and lasts until a later reload replaces it (route/added_protection.h).
 #pragma once
 
 #include <deque>
@@ -28,6 +28,7 @@ class Routes {
     std::string fault;                 // This says why a proxy would refuse the routes, or has not confirmed them.
     std::string note;                  // This says what of the former routes still applies.
     bool has_pending_options = false;  // True if a proxy still applies other options than the task's.
+    bool has_clients = false;          // True if a proxy has recently passed many requests to the backend.
   };
 
   /// Asks every proxy whether it would grant these routes, and announces nothing. REQUIRES: !is_busy().
@@ -122,6 +123,7 @@ class TaskReload {
   /// Returns false if the first request has to wait.
   [[nodiscard]] bool take_step();
   void load();
+  [[nodiscard]] bool are_routes_final() const;
   /// Returns true if the wanted settings have the task's token, although perhaps for other routes.
   [[nodiscard]] bool keeps_token() const;
   /// Gives up the routes that the token has allowed only for the time of a reload.

@@ -32,8 +32,8 @@ std::string normal_form(std::string_view line) {
 
 /// Groups the user's custom haproxy.cfg lines by backend. If the user has written a whole section for a backend in
 /// proxy.lines.sections, that section replaces the lines from the TOML table [haproxy.backend.NAME].
-route::Router::BackendLines lines_by_backend(const Lines& lines) {
-  route::Router::BackendLines out;
+route::BackendLines lines_by_backend(const Lines& lines) {
+  route::BackendLines out;
   for (const auto& [place, text] : lines) {
     std::set<std::string>* its_lines = nullptr;
     if (place.starts_with(kOneBackend)) its_lines = &out[place.substr(kOneBackend.size())];
@@ -116,7 +116,7 @@ class UnroutedTables {
       const std::string& owner = routes_.find(namesake->second)->second.backend;
       seen.append(", and ").append(namesake->second).append(" leads to `").append(owner).append("`");
       return table_finding(backend, seen, "move the settings to that backend's table",
-                           router_.loses_lines(backend, owner) ? admin::kError : admin::kWarning);
+                           router_.facts().loses_lines(backend, owner) ? admin::kError : admin::kWarning);
     }
     std::string fix = "start its tasks, or give the table a backend's name from `shoal routes`";
     if (++guesses_ <= kGuessesMax) fix += config::did_you_mean(config::nearest(backend, routed_));
@@ -158,7 +158,7 @@ route::Routes::const_iterator enclosing_route(const route::Routes& routes, const
 void BackendTables::set_loaded_lines(const Lines& lines) {
   if (lines == loaded_) return;
   loaded_ = lines;
-  route::Router::BackendLines all = lines_by_backend(lines);
+  route::BackendLines all = lines_by_backend(lines);
   restricted_.clear();
   for (const auto& [backend, its_lines] : all) {
     if (std::any_of(its_lines.begin(), its_lines.end(), restricts_access)) restricted_.insert(backend);

@@ -14,13 +14,14 @@ namespace shoal::route {
 /// A Role says what a task may do to the routes of its backend.
 enum class Role : std::uint8_t {
   kChosen,      // The task's version has a share. The task adds routes, and its options apply.
-  kSuccessor,   // The task has replaced a chosen one that has left. It adds routes, and its protection applies.
+  kSuccessor,   // The task has replaced a chosen one that has left. Its options apply once all have left.
   kStandIn,     // The task is needed although it has no share. Only its protection applies.
   kStandby,     // The task changes nothing.
   kRolledBack,  // The task changes nothing, and an operator may remove its routes.
   kUndecided,   // The proxy is still fetching the rules, so the task changes nothing yet.
 };
 
+[[nodiscard]] constexpr bool sets_options(Role role) { return role <= Role::kSuccessor; }
 [[nodiscard]] constexpr bool may_serve(Role role) { return role <= Role::kStandIn; }
 
 /// A Choice holds what a backend's rule says about the versions that the router knows.
@@ -35,7 +36,8 @@ struct Choice {
   Versions rolled_back{};
   // If the last command has set a version to 0%, this names it. Such a command says nothing about other versions.
   std::string set_to_zero{};
-  Versions canaries{};  // These chosen versions have a share beside the main version (Router::Task::is_canary).
+  Versions canaries{};  // These chosen versions have a share beside the main version (Task::is_canary).
+  Versions starting{};  // `shoal deploy` has started these versions under this rule, and they have not passed yet.
 
   /// Returns true if a command, and not the mere end of a share, has left `version` without a share since the rule had
   /// the revision `since`.

@@ -175,6 +175,15 @@ const Options* options_of(const Claims& claims, std::string_view route) {
   return nullptr;
 }
 
+const Options& options_for(const Claims& claims, std::string_view route) {
+  const Options* const options = options_of(claims, route);
+  return options != nullptr ? *options : claims.shared;
+}
+
+bool has_own_protection(std::string_view route, const Claims& claims) {
+  return has_own_protection(ClaimedRoute{{}, options_for(claims, route)}, claims);
+}
+
 bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims) {
   return claimed.options.is_protected() && claimed.options.protection() != claims.shared.protection();
 }
@@ -227,7 +236,7 @@ Claims claims_of(const Declaration& declaration) {
     }
     const std::string wrong = add_task_claims(words[i], options, all);
     if (wrong.empty()) continue;
-    if (has_own_protection({{}, options}, out)) {
+    if (has_own_protection(ClaimedRoute{{}, options}, out)) {
       out.option_fault = about_route(words[i], wrong);
       return out;
     }

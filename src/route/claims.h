@@ -31,9 +31,12 @@ struct Claims {
 [[nodiscard]] Claims claims_of(const Declaration& declaration);
 /// Returns the options with which the route is claimed, or null if it is not claimed.
 [[nodiscard]] const Options* options_of(const Claims& claims, std::string_view route);
+/// Is like options_of(), but returns the shared options for a route that is not claimed, such as the default route.
+[[nodiscard]] const Options& options_for(const Claims& claims, std::string_view route);
 /// Returns true if the route has a protection that the service's other routes lack. Until such a route is granted, a
 /// wider route of the same task would get its requests without that protection.
 [[nodiscard]] bool has_own_protection(const ClaimedRoute& claimed, const Claims& claims);
+[[nodiscard]] bool has_own_protection(std::string_view route, const Claims& claims);
 /// Returns a text that is equal for two tasks only if they need the same protection, and empty if the task needs none.
 [[nodiscard]] std::string protection_signature(const Claims& claims);
 /// Returns the options that decide a route's protection, including those with the value "off".

@@ -15,6 +15,7 @@ void DemandIndex::add(const Claims& claims, bool has_routes, bool only_tightens)
   // A task without routes relies on routes from the settings, or on the default route, so its options are meant for
   // them.
   if (!has_routes && !without_routes_ && !only_tightens) without_routes_ = claims.shared;
+  if (!common_ && !only_tightens) common_ = claims.shared.of_service();
   add_spread("", has_routes ? claims.shared.protection() : claims.shared, claims);
   for (const ClaimedRoute& claimed : claims.routes) {
     if (!is_served(claimed)) continue;
@@ -52,6 +53,10 @@ Options DemandIndex::oldest_for(std::string_view route) const {
   return claimed != oldest_.end() ? claimed->second : without_routes_.value_or(Options());
 }
 
+Options DemandIndex::common_for(std::string_view route) const {
+  return oldest_.contains(route) ? Options() : common_.value_or(Options());
+}
+
 void DemandIndex::tighten(std::string_view route, Options& options) const {
   if (const auto claimed = by_route_.find(route); claimed != by_route_.end()) {
     for (const Options& wanted : claimed->second) options.tighten(wanted);
@@ -74,6 +79,12 @@ bool DemandIndex::is_claimed_without(std::string_view route, std::string_view op
   const auto claimed = by_route_.find(route);
   const auto lacks_it = [option](const Options& wanted) { return wanted.values_of(option).empty(); };
   return claimed != by_route_.end() && std::any_of(claimed->second.begin(), claimed->second.end(), lacks_it);
+}
+
+const DemandIndex& index_of(const DemandIndexes& indexes, std::string_view backend) {
+  static const DemandIndex none;
+  const auto index = indexes.find(backend);
+  return index == indexes.end() ? none : index->second;
 }
 
 }  // namespace shoal::route

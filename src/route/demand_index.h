@@ -19,11 +19,13 @@ class DemandIndex {
   /// Adds what one declaration claims. Add the oldest declaration first. If `only_tightens` is true, oldest_for()
   /// ignores the declaration.
   void add(const Claims& claims, bool has_routes, bool only_tightens);
-  /// Adds only the protection of a declaration. Call this after all calls of add().
+  /// Adds only the protection of a declaration.
   void add_protection(const Claims& claims);
 
   /// Returns what the oldest demand asks for a route that the settings assign to the backend.
   [[nodiscard]] Options oldest_for(std::string_view route) const;
+  /// Returns the limits and headers that the oldest demand has for all its routes, unless a demand claims this one.
+  [[nodiscard]] Options common_for(std::string_view route) const;
   /// Makes the options of one of the backend's routes at least as strict as each demand.
   void tighten(std::string_view route, Options& options) const;
   /// Returns true if a demand has claimed the route, and has no value for this option there.
@@ -45,8 +47,12 @@ class DemandIndex {
   // A spread applies to the routes under the path that is its first key, on any host. The second key is its options.
   std::map<std::string, std::map<std::string, Spread>, std::less<>> by_path_;
   std::optional<Options> without_routes_;  // These are the options of the oldest demand that has no routes.
+  std::optional<Options> common_;
 };
 
 using DemandIndexes = std::map<std::string_view, DemandIndex>;  // The key is the backend.
+
+/// Returns an empty index for a backend without demands.
+[[nodiscard]] const DemandIndex& index_of(const DemandIndexes& indexes, std::string_view backend);
 
 }  // namespace shoal::route

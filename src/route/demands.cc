@@ -80,6 +80,12 @@ void Demands::restore(const Saved& saved) {
   if (find_demand(list, saved) == list.end()) list.emplace_back(make_demand(saved)).is_restored = true;
 }
 
+void Demands::on_heard(std::string_view backend) {
+  const auto list = by_backend_.find(backend);
+  if (list == by_backend_.end()) return;
+  for (Demand& demand : list->second) demand.is_restored = demand.is_restored && demand.declaration.is_protected();
+}
+
 void Demands::set_revoked(const RevokedTokens& revoked) {
   for (auto& [backend, list] : by_backend_) {
     for (Demand& demand : list) demand.is_revoked = revoked.contains(demand.token);
@@ -126,7 +132,8 @@ bool Demands::follow(std::string_view backend, const Choice& choice, const Tasks
     const bool is_canary = choice.canaries.contains(demand.version);
     has_changed = std::exchange(demand.is_canary, is_canary) != is_canary || has_changed;
     if (demand.tasks > 0) of_chosen_tasks.insert(demand.signature);
-    if (demand.tasks > 0 || (demand.version.empty() && !choice.has_rule)) continue;
+    if (demand.tasks > 0 || tasks.on_trial.contains(demand.version)) continue;
+    if (demand.version.empty() && !choice.has_rule) continue;
     if (demand.scope != Scope::kStandIn && choice.chosen.contains(demand.version)) {
       demand.is_dismissed = false;
       has_changed = std::exchange(demand.since, choice.revision) != choice.revision || has_changed;
@@ -187,6 +194,19 @@ bool Demands::protects(std::string_view backend) const {
   return std::any_of(list.begin(), list.end(), [](const Demand& demand) { return demand.declaration.is_protected(); });
 }
 
+bool Demands::has_passing_protection(std::string_view backend) const {
+  const List& list = list_of(backend);
+  return std::any_of(list.begin(), list.end(), [](const Demand& one) {
+    return one.is_idle() && !one.signature.empty() && (one.is_ending || one.scope != Scope::kKept);
+  });
+}
+
+bool Demands::guards(std::string_view backend, std::string_view route) const {
+  const List& list = list_of(backend);
+  return std::any_of(list.begin(), list.end(),
+                     [route](const Demand& one) { return has_own_protection(route, one.claims); });
+}
+
 const Options* Demands::valid_claim_of(std::string_view route, std::string_view backend) const {
   const List& list = list_of(backend);
   for (auto demand = list.rbegin(); demand != list.rend(); ++demand) {
@@ -196,15 +216,15 @@ const Options* Demands::valid_claim_of(std::string_view route, std::string_view 
   return nullptr;
 }
 
-DemandIndexes Demands::indexes() const {
+DemandIndexes Demands::indexes(const Names& succeeded) const {
   DemandIndexes out;
   for (const auto& [backend, list] : by_backend_) {
     for (const Demand& demand : list) {
-      if (demand.scope == Scope::kAll && !demand.is_revoked)
+      if (demand.scope == Scope::kAll && !demand.is_revoked && !succeeded.contains(backend)) {
         out[backend].add(demand.claims, !demand.declaration.routes.empty(), demand.is_canary);
-    }
-    for (const Demand& demand : list) {
-      if (demand.scope != Scope::kAll || demand.is_revoked) out[backend].add_protection(demand.claims);
+      } else {
+        out[backend].add_protection(demand.claims);
+      }
     }
   }
   return out;

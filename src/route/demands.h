@@ -54,6 +54,7 @@ class Demands {
   struct Tasks {
     Choice::Versions ready{};        // These chosen versions have a ready task.
     Choice::Versions protections{};  // These are the protection_signature() values of all tasks, also on standby.
+    Choice::Versions on_trial{};     // In these versions, the old worker of a reloading task may take over again.
     bool are_all_known = false;
     std::uint64_t known_since_ms = 0;  // The proxy started at this Unix time.
   };
@@ -66,6 +67,9 @@ class Demands {
   void release(const Saved& task, bool is_dismissed = false);
   /// Adds a demand that was saved before the proxy started.
   void restore(const Saved& saved);
+  /// Call this once no unknown task gets the backend's requests. A restored demand that protects nothing then ends as
+  /// any other does.
+  void on_heard(std::string_view backend);
   /// Reduces the demands of revoked tokens to their protection, which ends as soon as a chosen task is ready.
   void set_revoked(const RevokedTokens& revoked);
   /// Forgets the backend's demands that have no task, and returns true if there were any. The tasks of a restored
@@ -86,10 +90,14 @@ class Demands {
   [[nodiscard]] std::uint64_t first_change(const Saved& task) const;
   /// Returns true if the backend has a demand with protection.
   [[nodiscard]] bool protects(std::string_view backend) const;
+  /// Returns true if the backend has a protection without a task, and is not going to keep it.
+  [[nodiscard]] bool has_passing_protection(std::string_view backend) const;
+  /// Returns true if a demand protects this route more than its others.
+  [[nodiscard]] bool guards(std::string_view backend, std::string_view route) const;
   /// Returns the options with which the newest demand of a valid token claims the route, or null.
   [[nodiscard]] const Options* valid_claim_of(std::string_view route, std::string_view backend) const;
-  /// Returns an index for each backend that has demands.
-  [[nodiscard]] DemandIndexes indexes() const;
+  /// Returns an index for each backend that has demands. In the backends `succeeded`, only their protection counts.
+  [[nodiscard]] DemandIndexes indexes(const Names& succeeded) const;
   /// Adds the routes of the backend's demands, newest first.
   void add_stripped_paths(std::string_view backend, StrippedPaths& out) const;
   [[nodiscard]] std::vector<std::string> backends() const;

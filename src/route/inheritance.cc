@@ -148,9 +148,8 @@ class Inheritance {
       applying.insert(deciding);
       if (deciding == i) out.tighten(only_option(name, target.options));
       // During a deployment, another task may have the same route without a value, and so rely on a wider route's.
-      const auto demands = demands_.find(target.backend);
-      if (demands == demands_.end() || is_fixed(route, name)) continue;
-      if (demands->second.is_claimed_without(route, name)) applying.insert(i + 1);
+      if (!is_fixed(route, name) && index_of(demands_, target.backend).is_claimed_without(route, name))
+        applying.insert(i + 1);
     }
   }
 

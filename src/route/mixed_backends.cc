@@ -60,11 +60,11 @@ std::string describe_routes(const RouteSet& routes) {
 
 }  // namespace
 
-std::vector<MixedBackend> find_mixed_backends(const std::vector<const Router::Task*>& tasks, const Routes& fixed) {
+std::vector<MixedBackend> find_mixed_backends(const std::vector<const Task*>& tasks, const Routes& fixed) {
   // Most tasks of a backend declare the same list of routes, so group them first and parse each list only once.
   using Texts = std::pair<std::string_view, std::string_view>;
-  std::map<std::string_view, std::map<Texts, std::vector<const Router::Task*>>> declared;
-  for (const Router::Task* const task : tasks) {
+  std::map<std::string_view, std::map<Texts, std::vector<const Task*>>> declared;
+  for (const Task* const task : tasks) {
     declared[task->backend][{task->declaration.routes, task->declaration.options.pairs()}].push_back(task);
   }
   std::vector<MixedBackend> out;

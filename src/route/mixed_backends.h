@@ -27,8 +27,7 @@ struct MixedBackend {
 
 /// Returns the backends, sorted by name, whose tasks declare different routes with no route common to all. `fixed`
 /// holds the routes from proxy.routes.
-[[nodiscard]] std::vector<MixedBackend> find_mixed_backends(const std::vector<const Router::Task*>& tasks,
-                                                            const Routes& fixed);
+[[nodiscard]] std::vector<MixedBackend> find_mixed_backends(const std::vector<const Task*>& tasks, const Routes& fixed);
 
 /// Returns a text such as "2 tasks have shop.example.com; 1 task has no route". A long list is cut short.
 [[nodiscard]] std::string describe_tasks(const MixedBackend& backend);

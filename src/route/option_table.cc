@@ -46,7 +46,8 @@ constexpr OptionSpec kRouteOptions[] = {
      .for_haproxy = &size_in_bytes,
      .rules = {.check = "http-request set-var(txn.shoal_max_body) @value if @has\n"
                         "http-request deny deny_status 413"
-                        " if { req.hdr(content-length),sub(txn.shoal_max_body) gt 0 }"}},
+                        " if { req.hdr(content-length),sub(txn.shoal_max_body) gt 0 }"},
+     .is_of_service = true},
     {.name = kAuth,
      .parse = &parse_auth_name,
      .form = Form::kSet,
@@ -61,19 +62,22 @@ constexpr OptionSpec kRouteOptions[] = {
     {.name = kRequestHeader,
      .parse = &parse_header_change,
      .form = Form::kSequence,
-     .rules = {.change = "http-request lua.shoal_request_headers if @has !{ var(txn.shoal_request_header) -m found }"}},
+     .rules = {.change = "http-request lua.shoal_request_headers if @has !{ var(txn.shoal_request_header) -m found }"},
+     .is_of_service = true},
     {.name = kResponseHeader,
      .parse = &parse_header_change,
      .form = Form::kSequence,
      .rules = {.change = "http-request set-var(txn.shoal_changes_response) bool(true) if @has"
-                         " !{ var(txn.shoal_response_header) -m found }"}},
+                         " !{ var(txn.shoal_response_header) -m found }"},
+     .is_of_service = true},
     {.name = kTimeout,
      .parse = &parse_timeout,
      .for_haproxy = &timeout_in_milliseconds,
      .rules = {.connection = "http-request set-timeout server @value if @has\n"
-                             "http-request set-timeout tunnel @value if @has { @value -m int gt 3600000 }"}},
-    {.name = kSticky, .parse = &parse_boolean, .form = Form::kBoolean, .stricter = &all_of_both},
-    {.name = kCompress, .parse = &parse_boolean, .form = Form::kBoolean},
+                             "http-request set-timeout tunnel @value if @has { @value -m int gt 3600000 }"},
+     .is_of_service = true},
+    {.name = kSticky, .parse = &parse_boolean, .form = Form::kBoolean, .stricter = &all_of_both, .is_of_service = true},
+    {.name = kCompress, .parse = &parse_boolean, .form = Form::kBoolean, .is_of_service = true},
 };
 
 }  // namespace

@@ -74,6 +74,8 @@ struct OptionSpec {  // NOLINT(clang-analyzer-optin.performance.Padding): there 
   Rules rules{};
   /// If true, the option keeps clients out. A route that has it is never served without it.
   bool protects = false;
+  /// If true, every route of a backend has the option unless it says otherwise (service_options.h).
+  bool is_of_service = false;
   /// If true, a task (an instance of the user's server) is rejected when other tasks of its backend serve the same
   /// route with a different value. Set this for options that change the requests that the servers receive.
   bool tasks_must_agree = false;

@@ -245,22 +245,29 @@ void Options::tighten(const Options& other) {
   *this = Options(strips_prefix(), all);
 }
 
-Options Options::with_pairs(bool has_strip_word, bool (*is_kept)(std::string_view name)) const {
+Options Options::with_pairs(bool has_strip_word, bool (*is_kept)(std::string_view name, std::string_view value)) const {
   Options out;
   if (has_strip_word) out.text_ = kStripWord;
   for (std::string_view rest = pairs(); !rest.empty();) {
     const std::string_view pair = take_until(rest, ' ');
     std::string_view value = pair;
     const std::string_view name = take_until(value, '=');
-    if (value != kOff && is_kept(name)) out.text_.append(out.text_.empty() ? "" : " ").append(pair);
+    if (is_kept(name, value)) out.text_.append(out.text_.empty() ? "" : " ").append(pair);
   }
   return out;
 }
 
 Options Options::protection() const {
-  return with_pairs(false, [](std::string_view name) {
+  return with_pairs(false, [](std::string_view name, std::string_view value) {
     const OptionSpec* const option = find_option(without_route_number(name));
-    return option == nullptr ? is_unknown_protection(name) : option->protects;
+    return value != kOff && (option == nullptr ? is_unknown_protection(name) : option->protects);
+  });
+}
+
+Options Options::of_service() const {
+  return with_pairs(false, [](std::string_view name, std::string_view /*value*/) {
+    const OptionSpec* const option = find_option(name);
+    return option != nullptr && option->is_of_service;
   });
 }
 
@@ -295,7 +302,7 @@ Options Options::checked(OptionTable table, std::string* wrong) const {
 }
 
 Options Options::without_off() const {
-  return with_pairs(strips_prefix(), [](std::string_view /*name*/) { return true; });
+  return with_pairs(strips_prefix(), [](std::string_view /*name*/, std::string_view value) { return value != kOff; });
 }
 
 const OptionSpec* Options::conflict_with(const Options& other) const {

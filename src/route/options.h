@@ -75,6 +75,8 @@ class Options {
   void tighten(const Options& other);
   /// Returns only the pairs that keep clients out, for any route.
   [[nodiscard]] Options protection() const;
+  /// Returns only the pairs that belong to the service (OptionSpec::is_of_service), even if they are off.
+  [[nodiscard]] Options of_service() const;
   [[nodiscard]] bool is_protected() const { return !pairs().empty() && !protection().pairs().empty(); }
   /// Returns true if one of the pairs is a protection that this release cannot apply.
   [[nodiscard]] bool has_unknown_protection() const;
@@ -97,8 +99,8 @@ class Options {
 
   Options(bool has_strip_word, const Pairs& pairs);
   [[nodiscard]] Pairs decoded() const;
-  /// Returns the pairs that are not off, and whose name passes the test.
-  [[nodiscard]] Options with_pairs(bool has_strip_word, bool (*is_kept)(std::string_view name)) const;
+  [[nodiscard]] Options with_pairs(bool has_strip_word,
+                                   bool (*is_kept)(std::string_view name, std::string_view value)) const;
 
   std::string text_;
 };

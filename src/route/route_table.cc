@@ -29,33 +29,56 @@ Sponsor parse_sponsor(std::string_view word) {
   return {token, token != 0 && word.starts_with('~')};
 }
 
+std::string former_text(const Origin& origin) {
+  const Target& former = origin.former;
+  if (former.backend.empty()) return {};
+  return percent_encoded(former.backend) + "," + std::to_string(origin.former_since_ms) + "," +
+         percent_encoded(former.options.text()) + sponsor_text(",", former.sponsor);
+}
+
 std::string origin_word(const Origin& origin) {
-  if (origin.version.empty()) return {};
-  std::string out = " +" + percent_encoded(origin.version) + "," + std::to_string(origin.revision) + ",";
-  if (!origin.is_takeover()) return out;
-  out.append(percent_encoded(origin.former.backend)).append(",").append(std::to_string(origin.former_since_ms));
-  out.append(",").append(percent_encoded(origin.former.options.text()));
-  return out.append(sponsor_text(",", origin.former.sponsor));
+  std::string out;
+  std::string former = former_text(origin);
+  if (!origin.version.empty()) {
+    out = " +" + percent_encoded(origin.version) + "," + std::to_string(origin.revision) + "," +
+          std::exchange(former, "");
+  }
+  if (origin.trial == Trial::kNone) return out;
+  return out.append(" ?").append(1, static_cast<char>(origin.trial)).append(former.empty() ? "" : ",").append(former);
+}
+
+/// Parses the result of former_text().
+bool take_former(std::string_view text, Origin& out) {
+  if (text.empty()) return true;
+  const std::string backend = percent_decoded(take_until(text, ',')).value_or("");
+  std::string_view since = take_until(text, ',');
+  const std::optional<std::string> options = percent_decoded(take_until(text, ','));
+  if (!is_backend_name(backend) || backend.starts_with(kReservedPrefix)) return false;
+  if (!options || !take_time(since, out.former_since_ms)) return false;
+  out.former = {backend, Options::from_text(*options), parse_sponsor(take_until(text, ','))};
+  return true;
 }
 
 Origin parse_origin(std::string_view word) {
   Origin out{percent_decoded(take_until(word, ',')).value_or("")};
   std::string_view revision = take_until(word, ',');
-  if (out.version.empty() || !take_time(revision, out.revision)) return {};
-  if (word.empty()) return out;
-  const std::string backend = percent_decoded(take_until(word, ',')).value_or("");
-  std::string_view since = take_until(word, ',');
-  const std::optional<std::string> options = percent_decoded(take_until(word, ','));
-  if (!is_backend_name(backend) || backend.starts_with(kReservedPrefix)) return {};
-  if (!options || !take_time(since, out.former_since_ms)) return {};
-  out.former = {backend, Options::from_text(*options), parse_sponsor(take_until(word, ','))};
-  return out;
+  return !out.version.empty() && take_time(revision, out.revision) && take_former(word, out) ? out : Origin();
+}
+
+Origin with_trial(const Origin& origin, std::string_view word) {
+  const std::string_view kind = take_until(word, ',');
+  Origin out = origin;
+  for (const Trial trial : {Trial::kFirstVersion, Trial::kAdded, Trial::kChanged}) {
+    if (kind.size() == 1 && kind[0] == static_cast<char>(trial)) out.trial = trial;
+  }
+  const bool has_condition = out.is_of_reload() || !out.version.empty();
+  return has_condition && take_former(word, out) ? out : origin;
 }
 
 /// Shortens the entry's origin until the entry fits into a Page.
 void fit_origin(std::string_view route, Entry& entry) {
   const auto fits = [&] { return entry_line(route, entry).size() <= RouteTable::kLineMax; };
-  if ((entry.origin.version.empty() && entry.target.sponsor.token == 0) || fits()) return;
+  if ((!entry.origin.exists() && entry.target.sponsor.token == 0) || fits()) return;
   // A route that is given back without its protection stays closed until a task of its backend declares the options.
   Options& options = entry.origin.former.options;
   const bool is_protected = options.is_protected();
@@ -108,6 +131,8 @@ std::optional<Entry> parse_entry(std::string_view text) {
       pairs.append(word).append(" ");
     } else if (word.starts_with('+')) {
       entry.origin = parse_origin(word.substr(1));
+    } else if (word.starts_with('?')) {
+      entry.origin = with_trial(entry.origin, word.substr(1));
     } else if (sponsor.token == 0) {
       sponsor = parse_sponsor(word);
     }
@@ -143,7 +168,7 @@ bool RouteTable::put(std::string_view route, const Entry& entry) {
   Rows::value_type row(route, Row{entry, ++changes_});
   fit_origin(route, row.second.entry);
   if (known != rows_.end()) erase(known);
-  if (!row.second.entry.origin.version.empty()) with_origin_.insert(row.first);
+  if (row.second.entry.origin.exists()) conditional_[row.second.entry.target.backend].insert(row.first);
   const Rows::value_type& added = *rows_.insert(std::move(row)).first;
   by_change_.emplace(changes_, &added);
   if (added.second.entry.is_removed()) {
@@ -162,9 +187,19 @@ void RouteTable::erase(Rows::iterator row) {
   } else if (--owners_[entry.target.backend] == 0) {
     owners_.erase(entry.target.backend);
   }
-  with_origin_.erase(row->first);
+  if (entry.origin.exists()) {
+    const auto routes = conditional_.find(entry.target.backend);
+    routes->second.erase(row->first);
+    if (routes->second.empty()) conditional_.erase(routes);
+  }
   by_change_.erase(row->second.change);
   rows_.erase(row);
+}
+
+const Names& RouteTable::conditional_routes(std::string_view backend) const {
+  static const Names none;
+  const auto routes = conditional_.find(backend);
+  return routes == conditional_.end() ? none : routes->second;
 }
 
 const Entry* RouteTable::find(std::string_view route) const {

@@ -1,6 +1,7 @@
-// RouteTable records which backend owns each route that has been granted to a task. Proxies copy entries from each
-// other, and the newest entry wins. A removed route stays as a tombstone (an entry without a backend), so that a proxy
-// that missed the removal does not restore the route.
+// RouteTable is the book of the claims that have been granted to tasks. It has at most two for each route: the present
+// one and, while that is conditional, the one before. Proxies copy entries from each other, and the newest entry wins.
+// A removed route stays as a tombstone (an entry without a backend), so that a proxy that missed the removal does not
+// restore the route.
 #pragma once
 
 #include <cstddef>
@@ -16,18 +17,25 @@
 
 namespace shoal::route {
 
-/// An Origin records which version of a service (choice.h) has added a route or changed its options, so that any proxy
-/// can undo that after a rollback. It is dropped once that version has been replaced in good order.
-struct Origin {
-  std::string version{};  // This is empty if the route has no origin.
-  // This is the Choice::revision under which the route was added, or 0 if the version has merely stood in.
-  std::int64_t revision = 0;
-  // If the version has taken the route over from another backend, or has changed its options, these fields hold what a
-  // rollback restores.
-  Target former{};
-  std::int64_t former_since_ms = 0;
+/// The values are saved and sent.
+enum class Trial : char {
+  kNone = 0,
+  kFirstVersion = 'f',  // The origin's version is the first one of its backend.
+  kAdded = 'a',         // A reload has added the route.
+  kChanged = 'c',       // A reload has given up the route, or has changed its options.
+};
 
-  [[nodiscard]] bool is_takeover() const { return !former.backend.empty(); }
+/// An Origin holds the condition of a claim, and the older claim that shows again if this one is void (conditions.h).
+struct Origin {
+  std::string version{};  // This version of a service (choice.h) has made the claim. It is empty without a rule.
+  // This is the Choice::revision under which the claim was made, or 0 if the version has merely stood in.
+  std::int64_t revision = 0;
+  Target former{};  // This has no backend if the route was free.
+  std::int64_t former_since_ms = 0;
+  Trial trial = Trial::kNone;
+
+  [[nodiscard]] bool exists() const { return !version.empty() || trial != Trial::kNone; }
+  [[nodiscard]] bool is_of_reload() const { return trial == Trial::kAdded || trial == Trial::kChanged; }
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 
@@ -59,7 +67,8 @@ struct Entry {
 /// An origin comes last, as in "+version%3Dv2,REVISION,". That word has no equals sign, so earlier releases skip it.
 /// After a takeover the word continues with "BACKEND,SINCE,OPTIONS" of the former owner, and then with its sponsor.
 /// A sponsor is the token's id in hex after "@", or after "~" if the token does not name the route. The entry's own
-/// sponsor is a word before the origin, which earlier releases skip too.
+/// sponsor is a word before the origin, which earlier releases skip too. So is a last word for a Trial, such as "?a".
+/// If the origin has no version, the former owner follows there, after a comma.
 [[nodiscard]] std::string to_text(const Entry& entry);
 /// Parses the output of to_text(). Ignores trailing tokens that are not options.
 [[nodiscard]] std::optional<Entry> parse_entry(std::string_view text);
@@ -94,7 +103,9 @@ class RouteTable {
   [[nodiscard]] std::size_t live() const { return rows_.size() - removed_.size(); }
   [[nodiscard]] std::size_t owners() const { return owners_.size(); }
   [[nodiscard]] bool is_owner(std::string_view backend) const { return owners_.contains(backend); }
-  [[nodiscard]] const std::set<std::string>& routes_with_origin() const { return with_origin_; }
+  /// Returns, for each backend that has any, the routes whose entry has an origin.
+  [[nodiscard]] const std::map<std::string, Names, std::less<>>& conditional() const { return conditional_; }
+  [[nodiscard]] const Names& conditional_routes(std::string_view backend) const;
 
  private:
   void erase(Rows::iterator row);
@@ -103,7 +114,7 @@ class RouteTable {
   std::map<std::uint64_t, const Rows::value_type*> by_change_;
   std::set<std::pair<std::int64_t, std::string>> removed_;  // Holds each tombstone's version and route.
   std::map<std::string, std::size_t, std::less<>> owners_;  // Counts the routes of each backend.
-  std::set<std::string> with_origin_;
+  std::map<std::string, Names, std::less<>> conditional_;
   std::uint64_t changes_ = 0;
 };
 

@@ -154,8 +154,8 @@ class SamePages {
         const Statement said{only_option(name, wider->second.options), page_of(wider->first, prefix),
                              setting != fixed_.end() && !setting->second.options.values_of(name).empty()};
         if (view.written.at(i).page.empty()) view.written.at(i) = said;
-        const auto index = demands_.find(wider->second.backend);
-        if (!said.is_fixed && index != demands_.end() && index->second.is_claimed_without(wider->first, name)) continue;
+        if (!said.is_fixed && index_of(demands_, wider->second.backend).is_claimed_without(wider->first, name))
+          continue;
         view.agreed.at(i) = said;
         break;
       }

@@ -13,6 +13,7 @@ sidecar_sources = files(
   'rotation/adoption.cc', 'rotation/candidates.cc', 'rotation/check_gaps.cc', 'rotation/ejector.cc',
   'rotation/rotation.cc', 'rotation/share_progress.cc', 'rotation/succession.cc', 'rotation/suspect_probes.cc',
   'rotation/maintenance_probes.cc', 'rotation/rollback_watch.cc',
+  'routes/declared_routes.cc', 'routes/route_admission.cc', 'routes/task_roles.cc', 'routes/version_follower.cc',
   'runtime/backend_meter.cc', 'runtime/client_traffic.cc',
   'runtime/batch.cc', 'runtime/drain_poller.cc', 'runtime/haproxy_instance.cc', 'runtime/health_checks.cc',
   'runtime/instance_status.cc', 'runtime/old_processes.cc', 'runtime/process_variables.cc', 'runtime/queue_drains.cc',
@@ -28,5 +29,5 @@ sidecar_sources = files(
   'policy/pause.cc', 'rotation/planned_pauses.cc', 'rotation/stand_ins.cc', 'runtime/pause_holds.cc',
   'policy/warm_up_level.cc', 'rotation/warm_ups.cc',
 )
-sidecar_lib = static_library('sidecar', sidecar_sources, implicit_include_directories: false, cpp_args: sidecar_root, dependencies: [base_dep, announce_dep, haproxy_dep, share_dep])
-sidecar_dep = declare_dependency(link_with: sidecar_lib, compile_args: sidecar_root, dependencies: [base_dep, announce_dep, haproxy_dep, share_dep])
+sidecar_lib = static_library('sidecar', sidecar_sources, implicit_include_directories: false, cpp_args: sidecar_root, dependencies: [base_dep, announce_dep, haproxy_dep, route_dep, share_dep])
+sidecar_dep = declare_dependency(link_with: sidecar_lib, compile_args: sidecar_root, dependencies: [base_dep, announce_dep, haproxy_dep, route_dep, share_dep])

@@ -15,6 +15,7 @@
 #include "route/foreign_placeholders.h"
 #include "route/proposal.h"
 #include "route/proxy_map.h"
+#include "route/questions.h"
 #include "route/redirect_loops.h"
 #include "route/url.h"
 #include "target.h"
@@ -49,7 +50,7 @@ void take_url(std::string_view line) {
   SHOAL_ASSERT(route::parse_url(url.text(), again).empty() && again == url && plain_text(url.text()) == url.text());
 }
 
-void take_line(std::string_view line, route::Router::TaskId id, route::Router& router) {
+void take_line(std::string_view line, route::TaskId id, route::Router& router) {
   take_options(line);
   take_url(line);
   SHOAL_ASSERT(line.find(route::foreign_placeholder_in(line)) != std::string_view::npos);
@@ -61,8 +62,7 @@ void take_line(std::string_view line, route::Router::TaskId id, route::Router& r
     (word.find('=') == std::string_view::npos ? routes : pairs).append(word).append(" ");
   }
   const route::Options options(line.size() % 2 == 0, pairs);
-  const route::Router::Grant& verdict =
-      router.set_task(id, id, {"b" + std::to_string(id % 3), {routes, options}, true});
+  const route::Grant& verdict = router.set_task(id, id, {"b" + std::to_string(id % 3), {routes, options}, true});
   SHOAL_ASSERT(plain_text(verdict.refusal) == verdict.refusal);
   if (options.is_on(route::kRedirect)) static_cast<void>(route::looping_route(router.in_force()));
   for (const std::string& granted : verdict.granted) {
@@ -119,15 +119,16 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const Result<route::MapFile> file = route::parse_map_file(text); file.ok()) {
     for (const auto& [route, entry] : file.value().entries) router.load(route, entry);
   }
-  route::Router::TaskId id = 0;
+  route::TaskId id = 0;
   if (const auto declared = announce::decode_announced_routes({data, size})) take_line(declared->routes, ++id, router);
   for (std::string_view rest = text; !rest.empty();) take_line(take_until(rest, '\n'), ++id, router);
   take_page(announce::decode_routes_page({data, size}).value_or(route::Page{1, 1, false, text}), router);
   static_cast<void>(router.review(id + route::Router::kNewOwnerWaitMs));
+  router.tidy(id + route::Router::kNewOwnerWaitMs);
   if (const auto proposal = route::parse_proposal(text)) {
     SHOAL_ASSERT(route::parse_proposal(to_text(*proposal)) == proposal);
-    static_cast<void>(router.objection_to(id, *proposal));
-    static_cast<void>(router.progress_of(*proposal));
+    static_cast<void>(route::refusal_of(router.facts(), *proposal));
+    static_cast<void>(route::progress_of(router.facts(), *proposal));
   }
   check_stored(router);
   if (const auto commands = route::map_commands("/m", text, {}); commands.ok()) {

@@ -29,7 +29,7 @@ LAYERS = {
     "rpc": {"base", "wire"},
     "announce": {"base", "route", "share"},
     "haproxy": {"base"},
-    "sidecar": {"base", "announce", "haproxy", "share"},
+    "sidecar": {"base", "announce", "haproxy", "route", "share"},
     "task": {"base"},
     "keeper": {"base"},
     "etcd": {"base", "route", "share"},
@@ -69,7 +69,7 @@ SUBFOLDERS = {  # Of one layer; "" is its top. Each may include only those befor
     "certificates": ["", "local_ca", "acme", "handshake", "report"],
     "haproxy": ["", "runtime", "config", "advice"],
     "reactor": ["", "fs", "net", "dns", "process"],
-    "sidecar": ["tasks", "policy", "gossip", "table", "rotation", "runtime", "", "file"],
+    "sidecar": ["tasks", "policy", "gossip", "table", "rotation", "runtime", "", "file", "routes"],
 }
 THIRD_PARTY = {  # Header, as a regular expression: the folders that may see it.
     r"uv\.h|uv/.*": "reactor",

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "app/cli/client/local_tasks.h"
-#include "app/cli/deploy_routes.h"
 #include "app/cli/etcd_tasks.h"
 #include "app/cli/own_token.h"
 #include "app/cli/rollout_check.h"
@@ -20,6 +19,7 @@
 #include "base/safe_text.h"
 #include "cli/client/member_views.h"
 #include "cli/deploy/deployment.h"
+#include "cli/deploy/route_watch.h"
 #include "cli/renew/renew_text.h"
 #include "cli/share/share_report.h"
 #include "cli/steer/maintenance_verdict.h"
@@ -59,7 +59,6 @@ class DeployDriver {
       : options_(options), client_(client), deployment_(options, reactor::wall_clock_ms()) {}
 
   cli::Outcome run() {
-    if (!options_.rolls_back) note_first_routes(client_, routes_);
     for (DoublingWait wait(kDeployPauseFirst, kDeployPauseMost);;) {
       client_.host.pause(wait.take());
       // Check whether the user's command has exited before querying the cluster, so that the snapshot includes the
@@ -277,9 +276,6 @@ class DeployDriver {
 
   cli::Outcome finish(const cli::DeployEnd& end) {
     if (end.ends_command) end_command();
-    if (end.result == "failed" || end.is_given_up) {
-      for (std::string& note : remove_added_routes(client_, routes_)) tell({"note", std::move(note)});
-    }
     forward_output();
     if (!command_.take_exit() && command_.pid() != 0) {
       tell({"note", "the command keeps running as process " + std::to_string(command_.pid())});

@@ -3,7 +3,6 @@ app_cli_sources = files(
   'certificates_driver.cc',
   'confirmation.cc',
   'deploy_driver.cc',
-  'deploy_routes.cc',
   'ejection_report.cc',
   'etcd_tasks.cc',
   'host_status.cc',

@@ -73,7 +73,7 @@ inline std::string read_message(const std::string& value, Options& options) {
   route::Router trial;
   trial.set_rules({.domains = {}, .fixed = {}, .default_backend = {}, .applies_options = true});
   if (const std::string wrong = trial.set_maintenance(0, "trial", value); !wrong.empty()) return ": " + wrong;
-  options.message = trial.maintenance_of("trial");
+  options.message = trial.facts().maintenance_of("trial");
   return {};
 }
 

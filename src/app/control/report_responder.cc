@@ -121,7 +121,7 @@ admin::SidecarReport ReportResponder::report_routes(std::string_view question, s
   if (!is_about_one) return report;
   const std::string_view route = question.substr(question.find(':') + 1);
   std::erase_if(report.routes, [route](const admin::RouteRow& row) { return row.route != route; });
-  const route::Router::Objection objection = routes_->objection_to_removal(route);
+  const route::Objection objection = routes_->objection_to_removal(route);
   report.needs_route = objection.is_needed;
   report.refusal = removes ? routes_->remove_route(route) : objection.reason;
   if (removes && report.refusal.empty()) log_.info("a command removes a route", {{"route", route}, {"from", from}});

@@ -17,7 +17,7 @@
 #include "announce/report_codec.h"
 #include "base/log.h"
 #include "reactor/loop.h"
-#include "route/router.h"
+#include "route/questions.h"
 
 namespace shoal::app {
 
@@ -33,7 +33,7 @@ class RouteOwner {
   /// Removes the route. Returns an error message, or an empty string on success.
   [[nodiscard]] virtual std::string remove_route(std::string_view route) = 0;
   /// Returns the reason, if any, why `remove_route` would fail. Does not remove the route.
-  [[nodiscard]] virtual route::Router::Objection objection_to_removal(std::string_view route) const = 0;
+  [[nodiscard]] virtual route::Objection objection_to_removal(std::string_view route) const = 0;
   /// Sets `proposal` and `refusal` in `out`, and changes nothing.
   virtual void review(route::Proposal proposal, admin::SidecarReport& out) const = 0;
   /// Carries out the request's wish, if it has one, and sets `maintenance` and `refusal` in `out`. `from` identifies

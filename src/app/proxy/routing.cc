@@ -177,7 +177,7 @@ std::set<std::string> Routing::served_hosts(bool needs_https) const {
     if (is_served && !host.empty() && !(needs_https && target.options.is_on(route::kPlainHttp))) hosts.emplace(host);
   }
   // A version on standby needs its certificates at the moment of the switch.
-  for (const std::string& route : needs_https ? std::set<std::string>() : router_.deferred_routes()) {
+  for (const std::string& route : needs_https ? std::set<std::string>() : route::deferred_routes(router_.facts())) {
     if (const std::string_view host = route::certificate_host_of(route); !host.empty()) hosts.emplace(host);
   }
   return hosts;

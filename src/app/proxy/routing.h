@@ -69,8 +69,8 @@ class Routing final : public RouteOwner {
   [[nodiscard]] admin::RouteList list_states() const;
   [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path) const override;
   [[nodiscard]] std::string remove_route(std::string_view route) override;
-  [[nodiscard]] route::Router::Objection objection_to_removal(std::string_view route) const override {
-    return router_.objection_to_removal(route);
+  [[nodiscard]] route::Objection objection_to_removal(std::string_view route) const override {
+    return route::objection_to_removal(router_.facts(), route);
   }
   void review(route::Proposal proposal, admin::SidecarReport& out) const override {
     route_service_->review(std::move(proposal), out);

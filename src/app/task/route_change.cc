@@ -91,6 +91,7 @@ void RouteChange::on_reports(const admin::ClusterReport& reports) {
   std::string obstacle = reports.etcd_error;
   if (!obstacle.empty() && step_ == Step::kProposing) return finish(obstacle);
   for (const admin::SidecarReport& report : reports.sidecars) {
+    outcome_.has_clients = outcome_.has_clients || (report.proposal && !report.proposal->is_quiet);
     const std::string why = obstacle_in(report);
     if (why.empty()) continue;
     obstacle = plain_text(report.name + ": " + why);
@@ -126,7 +127,7 @@ void RouteChange::note_remains(const admin::SidecarReport& report) {
              "former route options still apply while other tasks have them, or until the proxy has run for a minute");
   }
   for (const std::string& route : report.proposal->leaving) {
-    add_note(outcome_.note, "the route " + route + " cannot be removed yet, and the proxy tries for five minutes");
+    add_note(outcome_.note, "the route " + route + " cannot be removed yet, and the proxy will do so when it is safe");
   }
   for (const std::string& route : report.proposal->unclaimed) {
     if (!tried_.contains(route)) continue;

@@ -486,7 +486,6 @@ DeployStep Deployment::after_switch_back() {
 void Deployment::leave_in_doubt(const std::string& why) {
   end_ = {kExitTemporary, "unfinished",
           tag() + " has not shown that it works: " + why + "; the same command tries again"};
-  end_.is_given_up = true;
 }
 
 // ---- Stopping the old version

@@ -69,7 +69,6 @@ struct DeployEnd {
   // This is true if the caller may terminate the user's command, because none of the tasks that the command started has
   // to keep running.
   bool ends_command = false;
-  bool is_given_up = false;  // This is true if the new version is not to get requests.
 };
 
 class Deployment {

@@ -91,6 +91,21 @@ Decision apply_limits(const Candidate& server) {
   return out;
 }
 
+/// Keeps a server in maintenance while its protection is not in force. It counts as on standby if it is healthy. The
+/// other servers need no other plan, because none is taken out before HAProxy shows its replacement in rotation.
+void close_if_unprotected(const Candidate& server, Decision& out) {
+  if (!server.lacks_protection || out.goal == Goal::kOut || out.goal == Goal::kAbsent) return;
+  const bool is_healthy = out.goal == Goal::kInRotation && out.hold == Hold::kNone;
+  out.awaits_protection = wants_rotation(out.goal) && out.weight > 0 && !out.is_idle_backup;
+  out.standby = is_healthy ? Standby::kInMaintenance : Standby::kNo;
+  if (out.hold != Hold::kNone) out.hold = Hold::kReleased;
+  if (out.mark == Mark::kDrain) out.mark = Mark::kClosedDrain;
+  if (out.goal != Goal::kDrain) out.cause = Cause::kWithheld;
+  out.goal = Goal::kOut;
+  out.weight = 0;
+  out.is_deferred = false;
+}
+
 /// Deletes a server whose task has been gone for too long. A server that still accepts connections stays in maintenance
 /// for longer, because its task may be unreachable only from this sidecar.
 void delete_if_expired(const Candidate& server, bool has_enough_others, Decision& out) {
@@ -556,12 +571,14 @@ Summaries decide(const BackendPolicy& policy, std::span<const Candidate> servers
     grant_access(policy, tiers, servers[i], order.next_turn(), out[i]);
     delete_if_expired(servers[i], summary.healthy >= summary.least, out[i]);
   }
+  for (std::size_t i = 0; i < servers.size(); ++i) close_if_unprotected(servers[i], out[i]);
   return summaries;
 }
 
 Decision decide_alone(const Candidate& server) {
   Decision out = apply_limits(server);
   delete_if_expired(server, false, out);
+  close_if_unprotected(server, out);
   return out;
 }
 

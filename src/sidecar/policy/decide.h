@@ -145,6 +145,9 @@ struct Candidate {
   /// True if the server's version has served in place of the chosen version, and may have bound clients meanwhile.
   /// Whenever the server gets no requests, it is closed to sticky clients too.
   bool has_stood_in = false;
+  /// True if the task's `auth` or `allow` is not in force. A weight of 0 is not enough for such a server, because a
+  /// client with a cookie could still reach it.
+  bool lacks_protection = false;
   share::Group group{};
   // The task announced this weight. It is 0 if the server has no valid task. Such a server can be left as it is or
   // taken out, but never enabled.
@@ -219,7 +222,7 @@ struct Decision {
   bool may_open = false;           // If the goal is kDrain, this allows adding the server or ending its maintenance.
   bool stands_in = false;          // True if this standby server serves in place of a failing server.
   bool is_deferred = false;        // True if the server keeps its current weight until a later call.
-  bool awaits_protection = false;  // True if the server would get requests, but for withheld() in withholding.h.
+  bool awaits_protection = false;  // True if the server would get requests, once its protection is in force.
   bool awaits_chosen = false;  // True if the server does not stand in, because requests wait for the chosen version.
   std::uint16_t weight = 0;
   // The remaining fields are for backup servers (see backups.h).

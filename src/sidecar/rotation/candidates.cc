@@ -51,6 +51,8 @@ class CandidateBuilder {
       add_doubt();
     }
     if (out_.is_suspect()) add_probe();
+    const TaskRecord* const owner = present_or_moved_task(server_, registry_);
+    out_.lacks_protection = owner != nullptr && owner->is_withheld;
     return out_;
   }
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/joined.h"
-#include "sidecar/policy/withholding.h"
 #include "sidecar/rotation/candidates.h"
 #include "sidecar/table/explain.h"
 #include "sidecar/table/former_servers.h"
@@ -293,12 +292,9 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
   shares_.on_decided(backend, policy, summary, has_standby, report);
 }
 
-void Rotation::store(Instant now, std::uint32_t row, const Candidate& candidate, const Decision& planned,
+void Rotation::store(Instant now, std::uint32_t row, const Candidate& candidate, const Decision& decision,
                      const BackendSummary& summary, Reporter& report) {
   Server& server = table_[row];
-  const TaskRecord* owner = task_of(server, inputs_.registry);
-  if (owner == nullptr) owner = moved_task_of(server, inputs_.registry);
-  const Decision decision = owner != nullptr && owner->is_withheld ? withheld(planned) : planned;
   RotationState& state = server.rotation;
   const Observed& last = server.last_known();
   if (state.decision_ != decision) {

@@ -81,7 +81,7 @@ class Rotation {
   [[nodiscard]] std::span<const Listing> list_rows(Instant now);
   [[nodiscard]] OutagePhase follow_outage(Instant now, std::uint32_t backend, const BackendPolicy& policy);
   [[nodiscard]] bool is_expected(Instant now, Server& server, const Candidate& candidate);
-  void store(Instant now, std::uint32_t row, const Candidate& candidate, const Decision& planned,
+  void store(Instant now, std::uint32_t row, const Candidate& candidate, const Decision& decision,
              const BackendSummary& summary, Reporter& report);
   void note_replacement(std::uint32_t row, const Candidate& candidate);
   static void report_hold(Server& server, const Candidate& candidate, const BackendSummary& summary, Reporter& report);

@@ -11,11 +11,6 @@ bool can_stand_in(const Candidate& server) {
          server.suspicion <= Suspicion::kSlight && server.health < Health::kEjected;
 }
 
-const TaskRecord* present_or_moved_task(const Server& server, const Registry& registry) {
-  const TaskRecord* const task = task_of(server, registry);
-  return task != nullptr ? task : moved_task_of(server, registry);
-}
-
 }  // namespace
 
 BackendRule* StandIns::rule_of(std::span<const std::uint32_t> rows) const {

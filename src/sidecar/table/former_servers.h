@@ -34,4 +34,9 @@ void each_former_server(const TaskRecord& task, const ServerTable& table, const 
 /// Returns whether a former server is still serving, is draining or is done, as HAProxy last reported.
 [[nodiscard]] announce::MoveStage move_stage_of(const Server& former);
 
+[[nodiscard]] inline const TaskRecord* present_or_moved_task(const Server& server, const Registry& registry) {
+  const TaskRecord* const task = task_of(server, registry);
+  return task != nullptr ? task : moved_task_of(server, registry);
+}
+
 }  // namespace shoal::sidecar

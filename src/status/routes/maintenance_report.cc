@@ -35,13 +35,13 @@ std::int64_t maintenance_version(const route::Router& router, const std::string&
 }
 
 bool shows_maintenance_page(const route::Router& router, std::string_view backend) {
-  return router.rules().applies_options && router.maintenance_of(backend).has_value();
+  return router.rules().applies_options && router.facts().maintenance_of(backend).has_value();
 }
 
 admin::MaintenanceReport report_maintenance(const route::Router& router, const admin::RouteList& all,
                                             const std::string& backend) {
   admin::MaintenanceReport out{.can_show_page = router.rules().applies_options,
-                               .message = router.maintenance_of(backend),
+                               .message = router.facts().maintenance_of(backend),
                                .version = maintenance_version(router, backend),
                                .is_applied = true};
   for (const admin::RouteRow& row : all.routes) {

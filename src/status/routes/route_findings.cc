@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "route/foreign_placeholders.h"
 #include "route/inheritance.h"
+#include "route/questions.h"
 #include "route/redirect_loops.h"
 #include "route/route.h"
 
@@ -227,17 +228,12 @@ void add_bypass_findings(const admin::RouteList& all, const route::Router& route
     return options.value_of(route::kMaxBody) == route::kOff;
   };
   const WildcardLimits wildcard_limits(router.in_force());
-  const auto limited_route_of = [&](const RouteRow& row) {
-    const RouteRow* const wider = wider_routes.of(row);
-    const bool has_limit = wider != nullptr && wider->option(route::kMaxBody) && wider->backend == row.backend;
-    return has_limit ? wider->route : wildcard_limits.lost_by(row);
-  };
   const RouteGroup unlimited(all, [&](const RouteRow& row) {
-    return !row.option(route::kMaxBody) && !limited_route_of(row).empty() &&
+    return !row.option(route::kMaxBody) && !wildcard_limits.lost_by(row).empty() &&
            !is_written_with(router, row.route, row.backend, lifts_limit);
   });
   if (const RouteRow* const row = unlimited.first()) {
-    out.push_back(unlimited.finding("the route does not inherit the max_body of " + limited_route_of(*row),
+    out.push_back(unlimited.finding("the route does not inherit the max_body of " + wildcard_limits.lost_by(*row),
                                     "clients may send bodies of any size to the same tasks",
                                     "give the route its own max_body, or max_body=0 if it is meant to have no limit"));
   }
@@ -258,7 +254,8 @@ void add_lockout_findings(const admin::RouteList& all, const route::Router& rout
                                      "add the users to those lists, or stop the tasks that still name an old list"));
   }
   const RouteGroup left_over(all, [&router](const RouteRow& row) {
-    return router.is_left_over(row.route) && router.table().rows().at(row.route).entry.target.options.is_protected();
+    return route::is_left_over(router.facts(), row.route) &&
+           router.table().rows().at(row.route).entry.target.options.is_protected();
   });
   if (left_over.first() != nullptr) {
     out.push_back(left_over.finding("the route is protected, and no running task claims it",

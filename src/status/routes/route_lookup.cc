@@ -51,7 +51,7 @@ std::vector<std::string> routes_wanted_by(const route::Declaration& declaration)
 /// Adds to `out.claims` the live tasks that declare a matching route, but whose backend does not get the request.
 /// `candidates` are the routes that match the request at least as well as `out.route`.
 void add_open_claims(const std::vector<std::string>& candidates, const RouteReport& report,
-                     const DeclaredRoutes& declared, admin::RouteLookup& out) {
+                     const sidecar::DeclaredRoutes& declared, admin::RouteLookup& out) {
   constexpr std::size_t kClaimsMax = 8;
   for (std::uint32_t id = 0; id < report.core.registry().size() && out.claims.size() < kClaimsMax; ++id) {
     const sidecar::TaskRecord& record = report.core.registry()[id];
@@ -61,7 +61,7 @@ void add_open_claims(const std::vector<std::string>& candidates, const RouteRepo
     if (out.route && out.route->backend == backend) continue;
     for (const std::string& wanted : routes_wanted_by(*declaration)) {
       if (std::find(candidates.begin(), candidates.end(), wanted) == candidates.end()) continue;
-      const route::Router::Grant* const verdict = report.router.verdict(id);
+      const route::Grant* const verdict = report.router.verdict(id);
       out.claims.push_back({wanted, backend, std::string(to_text(record.endpoint()).view()),
                             verdict == nullptr ? "" : verdict->refusal});
       if (verdict != nullptr && std::count(verdict->deferred.begin(), verdict->deferred.end(), wanted) > 0) {
@@ -95,7 +95,7 @@ void take_host_variant(const std::string& place, const std::string& condition, c
 }  // namespace
 
 admin::RouteLookup look_up_route(std::string_view host_and_path, std::string_view port, const admin::RouteList& all,
-                                 const RouteReport& report, const DeclaredRoutes& declared,
+                                 const RouteReport& report, const sidecar::DeclaredRoutes& declared,
                                  const config::Proxy& settings) {
   admin::RouteLookup out;
   const std::string host(route::host_of(host_and_path));

@@ -6,7 +6,7 @@
 
 #include "admin/route_list.h"
 #include "config/config.h"
-#include "status/routes/declared_routes.h"
+#include "sidecar/routes/declared_routes.h"
 #include "status/routes/route_status.h"
 
 namespace shoal::status {
@@ -15,6 +15,6 @@ namespace shoal::status {
 /// user's custom HAProxy configuration lines to the returned lookup. `port` is the port in the Host header, or empty.
 [[nodiscard]] admin::RouteLookup look_up_route(std::string_view host_and_path, std::string_view port,
                                                const admin::RouteList& all, const RouteReport& report,
-                                               const DeclaredRoutes& declared, const config::Proxy& settings);
+                                               const sidecar::DeclaredRoutes& declared, const config::Proxy& settings);
 
 }  // namespace shoal::status

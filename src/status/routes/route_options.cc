@@ -10,7 +10,7 @@ namespace shoal::status {
 namespace {
 
 /// Returns why HAProxy answers 503 instead of serving the route without its protection, or nullopt.
-std::optional<std::string> fault_of(const route::Options& options, const route::Router::Rules& rules) {
+std::optional<std::string> fault_of(const route::Options& options, const route::Rules& rules) {
   if (options.is_on(route::kRevoked)) {
     return "only a revoked token has claimed the route; start its tasks with a valid token, or remove it with `shoal "
            "routes --remove`";
@@ -31,7 +31,7 @@ std::optional<std::string> fault_of(const route::Options& options, const route::
 
 }  // namespace
 
-void describe_options(const route::Options& options, const route::Router::Rules& rules, admin::RouteRow& row) {
+void describe_options(const route::Options& options, const route::Rules& rules, admin::RouteRow& row) {
   if (options.pairs().empty()) return;
   route::Options shown = options;
   shown.put(route::kMaintenance, {});

@@ -18,11 +18,11 @@ bool has_backend(const sidecar::Core& core, std::string_view backend) {
 
 /// Returns, for each backend, the number of tasks for which `counts(verdict)` is true.
 std::map<std::string_view, std::uint32_t> count_routed_tasks(const sidecar::Core& core, const route::Router& router,
-                                                             bool (*counts)(const route::Router::Grant&)) {
+                                                             bool (*counts)(const route::Grant&)) {
   std::map<std::string_view, std::uint32_t> out;
   std::set<std::pair<std::string_view, std::string>> seen;  // A task may be known from gossip and from etcd.
   for (std::uint32_t id = 0; id < core.registry().size(); ++id) {
-    const route::Router::Grant* const verdict = router.verdict(id);
+    const route::Grant* const verdict = router.verdict(id);
     if (verdict == nullptr || !counts(*verdict)) continue;
     const sidecar::TaskRecord& record = core.registry()[id];
     const std::string_view backend = record.announcement->pool.view();
@@ -58,13 +58,6 @@ std::map<std::string_view, RouteRotation> backends_in_rotation(const sidecar::Co
 
 }  // namespace
 
-bool are_published(const route::Routes& published, const route::Router::Grant& verdict, std::string_view backend) {
-  return std::all_of(verdict.granted.begin(), verdict.granted.end(), [&](const std::string& route) {
-    const auto found = published.find(route);
-    return found != published.end() && found->second.backend == backend;
-  });
-}
-
 void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<BackendReload>& reload,
                         announce::Standing& standing) const {
   if (standing.by_operator || !record.is_present()) return;
@@ -73,7 +66,7 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
     standing.in_rotation = false;
     sidecar::because(standing, reason, parts...);
   };
-  const route::Router::Grant* const verdict = router.verdict(record.index);
+  const route::Grant* const verdict = router.verdict(record.index);
   if (verdict == nullptr) {
     if (record.is_unrouted) lacks_route(Reason::kRetry, "the sidecar has no room for this task's routes yet");
     return;
@@ -97,7 +90,7 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
   const std::string_view backend = record.announcement->pool.view();
   if (verdict->waits) return lacks_route(Reason::kNone, "its routes wait until the proxy knows that they are free");
   // A protected task that has been granted its routes stays unrouted until HAProxy has its protection.
-  if (!are_published(published, *verdict, backend) || (verdict->is_admitted && record.is_unrouted)) {
+  if (!verdict->is_in(published, backend) || (verdict->is_admitted && record.is_unrouted)) {
     if (publish_fault.empty()) return lacks_route(Reason::kNone, "its routes are being added");
     return lacks_route(Reason::kRetry, "its routes cannot be added: ", publish_fault);
   }

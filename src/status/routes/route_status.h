@@ -23,10 +23,6 @@ struct BackendReload {
   std::string_view fault{};
 };
 
-/// Returns true if HAProxy's route map sends every route in `verdict.granted` to `backend`.
-[[nodiscard]] bool are_published(const route::Routes& published, const route::Router::Grant& verdict,
-                                 std::string_view backend);
-
 /// RouteReport holds only references, so callers create a new report for each query.
 struct RouteReport {
   const sidecar::Core& core;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "route/protection.h"
+#include "route/questions.h"
 
 namespace shoal::status {
 namespace {
@@ -16,12 +17,6 @@ void list_stray(std::optional<std::vector<std::string>>& list, const std::string
   if (list->size() < kStraysShownMax) list->push_back(route);
 }
 
-/// REQUIRES: `route` is in the settings or in the router's table.
-const std::string& backend_behind(const route::Router& router, const std::string& route) {
-  const auto fixed = router.rules().fixed.find(route);
-  return fixed != router.rules().fixed.end() ? fixed->second.backend : router.table().find(route)->target.backend;
-}
-
 /// Returns the protection that the route is stored with. It ends when the route is removed.
 /// REQUIRES: `route` is in the router's table.
 route::Options own_protection_of(const route::Router& router, const std::string& route) {
@@ -32,9 +27,8 @@ route::Options own_protection_of(const route::Router& router, const std::string&
 
 void add_rolled_back_routes(const route::Router& router, std::uint64_t revision, admin::BackendShares& shares) {
   for (const std::string& route : router.taken_back(shares.backend, revision)) list_stray(shares.removed_routes, route);
-  for (const route::Router::Stray& stray : router.strays(shares.backend)) {
-    // A dispute normally ends in a moment, when the other proxy has applied the rollback too.
-    if (!stray.is_rolled_back || stray.is_disputed) continue;
+  for (const route::Stray& stray : route::strays_of(router.facts(), shares.backend)) {
+    if (!stray.is_rolled_back) continue;
     list_stray(shares.kept_routes, stray.route);
     if (own_protection_of(router, stray.route).is_protected()) list_stray(shares.kept_protected_routes, stray.route);
   }
@@ -42,9 +36,9 @@ void add_rolled_back_routes(const route::Router& router, std::uint64_t revision,
 
 void add_stray_findings(const route::Router& router, std::vector<admin::Finding>& out) {
   const std::size_t end = out.size() + kStraysShownMax;
-  for (const route::Router::Stray& stray : router.strays({})) {
-    const std::string wider = router.route_below(stray.route);
-    const bool is_foreign = !wider.empty() && backend_behind(router, wider) != stray.backend;
+  for (const route::Stray& stray : route::strays_of(router.facts(), {})) {
+    const std::string wider = router.facts().route_below(stray.route);
+    const bool is_foreign = !wider.empty() && router.facts().backend_of(wider) != stray.backend;
     if (!stray.is_rolled_back && !(is_foreign && route::host_of(wider) == route::host_of(stray.route))) continue;
     if (out.size() == end) return;
     const route::Options protection = own_protection_of(router, stray.route);
@@ -53,7 +47,7 @@ void add_stray_findings(const route::Router& router, std::vector<admin::Finding>
                    stray.is_rolled_back ? "the route is left from a version that was rolled back"
                                         : "none of the tasks that serve the route claims it",
                    "its requests go to the backend " + stray.backend +
-                       (is_foreign ? ", and not to " + backend_behind(router, wider) : ", with the route's options"),
+                       (is_foreign ? ", and not to " + router.facts().backend_of(wider) : ", with the route's options"),
                    "if that is not meant, stop any task that claims it, and run `shoal routes --remove " + stray.route +
                        "`" + loss,
                    admin::kWarning, stray.backend});

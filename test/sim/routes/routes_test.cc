@@ -110,7 +110,7 @@ class Story {
 
   [[nodiscard]] std::string check_tasks() const {
     const route::Routes routes = first().in_force();
-    for (route::Router::TaskId id = 0; id < world_.tasks.size(); ++id) {
+    for (route::TaskId id = 0; id < world_.tasks.size(); ++id) {
       const Task& task = world_.tasks[id];
       if (!task.is_alive) continue;
       std::vector<std::string> owned;
@@ -123,7 +123,7 @@ class Story {
         if (found->second.backend == task.backend && !is_listed) owned.push_back(found->first);
       }
       for (const Proxy& proxy : world_.proxies) {
-        const route::Router::Grant& verdict = *proxy.process->router.verdict(id);
+        const route::Grant& verdict = *proxy.process->router.verdict(id);
         if (verdict.waits || verdict.granted != owned || verdict.is_admitted == owned.empty()) {
           return "a task is told something else than the table says";
         }

@@ -55,7 +55,7 @@ void World::stop(Task& task) {
 void World::gossip() {
   for (Proxy& proxy : proxies) {
     if (!proxy.process) continue;
-    for (route::Router::TaskId id = 0; id < tasks.size(); ++id) {
+    for (route::TaskId id = 0; id < tasks.size(); ++id) {
       if (!tasks[id].is_alive && proxy.process->router.verdict(id) == nullptr) continue;
       after(rng.below(gossip_delay), proxy, [this, &proxy, id] { tell_of_task(proxy, id); });
     }
@@ -96,7 +96,7 @@ void World::send(const Proxy& from, Proxy& to, const std::function<void()>& arri
   if (to.process && from.side == to.side && !rng.chance_ppm(loss_ppm)) after(1ms + rng.below(50ms), to, arrive);
 }
 
-void World::tell_of_task(Proxy& proxy, route::Router::TaskId id) {
+void World::tell_of_task(Proxy& proxy, route::TaskId id) {
   const Task& task = tasks[id];
   if (!task.is_alive || task.side != proxy.side) return proxy.process->router.remove_task(id);
   proxy.process->router.set_task(clock_of(proxy), id, {task.backend, {task.routes}, true});
@@ -129,7 +129,7 @@ void World::ask(Proxy& from, const route::PeerSync::Request& request) {
 
 void World::take_page(Proxy& proxy, const std::string& from, route::Page page) {
   if (plant_ == Plant::kSkipsLines) page.entries.erase(0, page.entries.find('\n'));
-  for (route::Router::TaskId id = 0; plant_ == Plant::kForgetsLifetime && id < tasks.size(); ++id) {
+  for (route::TaskId id = 0; plant_ == Plant::kForgetsLifetime && id < tasks.size(); ++id) {
     proxy.process->router.remove_task(id);
     tell_of_task(proxy, id);
   }

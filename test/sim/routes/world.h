@@ -74,14 +74,14 @@ class World {
   Duration gossip_delay = 1s;
   std::size_t requests = 0;
   std::deque<Proxy> proxies;
-  std::deque<Task> tasks;  // A task's index is its Router::TaskId.
+  std::deque<Task> tasks;  // A task's index is its TaskId.
 
  private:
   [[nodiscard]] std::int64_t clock_of(const Proxy& proxy) const;
   /// Runs `action` after `delay`, unless the proxy is killed or restarted in the meantime.
   void after(Duration delay, Proxy& proxy, const std::function<void()>& action);
   void send(const Proxy& from, Proxy& to, const std::function<void()>& arrive);
-  void tell_of_task(Proxy& proxy, route::Router::TaskId id);
+  void tell_of_task(Proxy& proxy, route::TaskId id);
   void tell_of_proxy(Proxy& proxy, const Proxy& other);
   void ask(Proxy& from, const route::PeerSync::Request& request);
   void take_page(Proxy& proxy, const std::string& from, route::Page page);

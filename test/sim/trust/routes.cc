@@ -9,7 +9,7 @@ namespace shoal::test::tokens {
 
 Routes::Routes(Stage& stage, std::size_t machine, const sidecar::Core& core, const route::RouteTable::Rows& saved)
     : stage_(stage), machine_(machine), core_(core) {
-  route::Router::Rules rules;
+  route::Rules rules;
   rules.applies_options = true;
   router_.set_rules(std::move(rules));
   router_.set_knowledge({true, false});

@@ -9,9 +9,9 @@
 
 #include "route/router.h"
 #include "sidecar/core.h"
+#include "sidecar/routes/declared_routes.h"
+#include "sidecar/routes/route_admission.h"
 #include "sim/trust/node.h"
-#include "status/routes/declared_routes.h"
-#include "status/routes/route_admission.h"
 
 namespace shoal::test::tokens {
 
@@ -24,7 +24,7 @@ class Routes final : public sidecar::RouteJudge {
   void on_announcement(std::string_view node, Bytes payload, trust::TokenId token);
   /// Checks the sample requests, and returns the records that the core must look at again.
   [[nodiscard]] std::vector<std::uint32_t> poll();
-  void set_permits(status::RouteAdmission::PermitOf permit_of) { admission_.set_permits(std::move(permit_of)); }
+  void set_permits(sidecar::RouteAdmission::PermitOf permit_of) { admission_.set_permits(std::move(permit_of)); }
   [[nodiscard]] route::Router& router() { return router_; }
 
   [[nodiscard]] bool admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) override;
@@ -35,8 +35,8 @@ class Routes final : public sidecar::RouteJudge {
   const std::size_t machine_;
   const sidecar::Core& core_;
   route::Router router_;
-  status::DeclaredRoutes declared_{4 * kMembersMax};
-  status::RouteAdmission admission_{core_, declared_, router_};
+  sidecar::DeclaredRoutes declared_{4 * kMembersMax};
+  sidecar::RouteAdmission admission_{core_, declared_, router_};
   route::Routes published_;
   std::uint64_t published_changes_ = 0;
   std::vector<std::uint32_t> news_;

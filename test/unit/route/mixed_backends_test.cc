@@ -11,11 +11,11 @@ namespace {
 /// Gives the backend `web` one task for each list of routes in `declarations`. If the backend is then mixed (no route
 /// is common to all its tasks), returns the description of its tasks. Otherwise returns "".
 std::string verdict_on(const std::vector<std::string>& declarations, const Routes& fixed = {}) {
-  std::vector<Router::Task> tasks = {{"other", {"other.test"}, true}};
+  std::vector<Task> tasks = {{"other", {"other.test"}, true}};
   for (const std::string& routes : declarations) tasks.push_back({"web", {routes}, true});
-  std::vector<const Router::Task*> pointers;
+  std::vector<const Task*> pointers;
   pointers.reserve(tasks.size());
-  for (const Router::Task& task : tasks) pointers.push_back(&task);
+  for (const Task& task : tasks) pointers.push_back(&task);
   const std::vector<MixedBackend> mixed = find_mixed_backends(pointers, fixed);
   REQUIRE(mixed.size() <= 1);
   return mixed.empty() ? "" : describe_tasks(mixed.front());
@@ -31,8 +31,8 @@ TEST_CASE("A backend is mixed if no route is common to all its tasks") {
 }
 
 TEST_CASE("A release that moves to another host and redirects the old one does not mix a backend") {
-  const Router::Task before{"web", {"a.test"}, true};
-  const Router::Task after{"web", {"b.test", Options(false, "redirect_from=a.test")}, true};
+  const Task before{"web", {"a.test"}, true};
+  const Task after{"web", {"b.test", Options(false, "redirect_from=a.test")}, true};
   CHECK(find_mixed_backends({&before, &after}, {}).empty());
 }
 

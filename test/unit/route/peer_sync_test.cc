@@ -47,8 +47,8 @@ struct Pair {
   Peer other{2};
 };
 
-void start_services(Router& router, Router::TaskId count) {
-  for (Router::TaskId id = 0; id < count; ++id) {
+void start_services(Router& router, TaskId count) {
+  for (TaskId id = 0; id < count; ++id) {
     const std::string number = std::to_string(id);
     std::string routes;
     for (char c = 'a'; c < 'k'; ++c) routes.append("h").append(number).append(".example.com/").append(1, c) += ' ';
@@ -64,7 +64,7 @@ struct Cost {
 
 /// Measures the cost of this scenario: `services` services with ten routes each register at one proxy. A new proxy then
 /// learns of their tasks, copies the route table from the first proxy, and serializes it.
-Cost cost_of_joining(Router::TaskId services) {
+Cost cost_of_joining(TaskId services) {
   const test::Counting counting;
   const Cost start{test::cpu_seconds(), test::allocations()};
   Pair pair;
@@ -74,7 +74,7 @@ Cost cost_of_joining(Router::TaskId services) {
   pair.ask(pair.other);
   const Routes routes = pair.asker.router.in_force();
   CHECK(routes.size() == 10 * services);
-  CHECK_FALSE(pair.asker.router.has_unsettled());
+  CHECK_FALSE(pair.asker.router.needs_review());
   CHECK(parse_map_file(map_file_text(map_entries(routes), pair.asker.router.table())).value().entries.size() ==
         routes.size());
   CHECK(map_commands("/m", "", map_entries(routes)).value().size() == routes.size());

@@ -27,11 +27,10 @@ struct Proxy {
     router.set_rules(
         {.fixed = std::move(fixed), .default_backend = "shoal", .applies_options = true, .auth_names = {"a", "b"}});
   }
-  Router::Grant claim(Router::TaskId id, const std::string& routes, std::string_view pairs,
-                      const std::string& backend = "web") {
+  Grant claim(TaskId id, const std::string& routes, std::string_view pairs, const std::string& backend = "web") {
     return router.set_task(++now_ms, id, {backend, {routes, Options(false, pairs)}, true});
   }
-  void stop(Router::TaskId id) {
+  void stop(TaskId id) {
     router.remove_task(id);
     static_cast<void>(router.review(++now_ms));
   }
@@ -77,7 +76,7 @@ TEST_CASE_FIXTURE(Proxy, "The stricter value applies at once, and other options 
 
 TEST_CASE_FIXTURE(Proxy, "A route in the settings strips what its tasks strip, also after a restart") {
   set_fixed({{"a.com/x", {"web", Options(false, "timeout=1s")}}});
-  const auto start = [this](Router::TaskId id, bool strips) {
+  const auto start = [this](TaskId id, bool strips) {
     return router.set_task(++now_ms, id, {"web", {"a.com/x", Options(strips, "")}, true}).is_admitted;
   };
   CHECK(start(1, true));
@@ -123,10 +122,10 @@ TEST_CASE_FIXTURE(
   constexpr std::array<const char*, 5> kPairs = {"", "auth=a", "auth=b timeout=1s", "timeout=2s", "auth=off"};
   set_fixed({{"fixed.com", {"web"}}});
   Rng rng(1);
-  std::map<Router::TaskId, std::string> running;
+  std::map<TaskId, std::string> running;
   std::map<std::uint64_t, Routes> history;
   for (int step = 0; step < 600; ++step) {
-    const auto id = static_cast<Router::TaskId>(rng.below(4));
+    const auto id = static_cast<TaskId>(rng.below(4));
     const char* const pairs = kPairs.at(rng.below(kPairs.size()));
     running.erase(id);
     stop(id);
@@ -173,9 +172,8 @@ TEST_CASE_FIXTURE(Proxy, "One route can turn off any option that its service has
 }
 
 TEST_CASE_FIXTURE(Proxy, "Thousands of tasks with routes of their own can share a backend") {
-  constexpr Router::TaskId kTasks = 2000;
-  for (Router::TaskId id = 0; id < kTasks; ++id)
-    claim(id, "h" + std::to_string(id) + ".com", id == 0 ? "auth=b" : "auth=a");
+  constexpr TaskId kTasks = 2000;
+  for (TaskId id = 0; id < kTasks; ++id) claim(id, "h" + std::to_string(id) + ".com", id == 0 ? "auth=b" : "auth=a");
   const Routes routes = router.in_force();
   CHECK((routes.size() == kTasks && routes.at("h7.com").options.text() == "auth=a,b"));
 }
@@ -185,8 +183,8 @@ TEST_CASE_FIXTURE(Proxy, "Options make routes of their own, and a task cannot se
       claim(1, "a.com/x/ b.com/y", "match=exact redirect_from=c.com maintenance=hello redirect_to=evil.com").granted ==
       std::vector<std::string>{"a.com/x/[exact]", "b.com/y[exact]", "c.com/x/[exact]"});
   CHECK(map_lines(map()) == "a.com/x//? web\nb.com/y/? web\nc.com/x//? &web&redirect_to=a.com&\n");
-  for (Router::TaskId id = 0; id <= kHeaderRoutesMax; ++id) {
-    const Router::Grant verdict = claim(10 + id, "a.com", "match_header=X-A:" + std::to_string(id), "canary");
+  for (TaskId id = 0; id <= kHeaderRoutesMax; ++id) {
+    const Grant verdict = claim(10 + id, "a.com", "match_header=X-A:" + std::to_string(id), "canary");
     CHECK(contains(verdict.refusal, "differ only in their headers") == (id == kHeaderRoutesMax));
   }
 }

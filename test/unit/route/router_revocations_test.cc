@@ -15,14 +15,13 @@ constexpr std::uint64_t kGood = 0xa1;
 constexpr std::uint64_t kLeaked = 0xb2;
 constexpr std::uint64_t kOther = 0xc3;
 
-Router::Task task_of(Permit permit, const std::string& backend, const std::string& routes,
-                     std::string_view options = {}) {
-  Router::Task task{backend, {routes, Options(false, options)}, true};
+Task task_of(Permit permit, const std::string& backend, const std::string& routes, std::string_view options = {}) {
+  Task task{backend, {routes, Options(false, options)}, true};
   task.permit = std::move(permit);
   return task;
 }
 
-Router::Task web(std::uint64_t token, const std::string& routes, std::string_view options = {}) {
+Task web(std::uint64_t token, const std::string& routes, std::string_view options = {}) {
   return task_of({token, {"a.test", "a.test/admin", "www.a.test"}, {"web"}}, "web", routes, options);
 }
 
@@ -34,9 +33,9 @@ struct Proxy {
 
   void settle() {
     static_cast<void>(router.review(++now_ms));
-    router.follow_revocations(now_ms);
+    router.tidy(now_ms);
   }
-  const Router::Grant& start(Router::TaskId id, Router::Task task) {
+  const Grant& start(TaskId id, Task task) {
     static_cast<void>(router.set_task(++now_ms, id, std::move(task)));
     settle();
     return *router.verdict(id);

@@ -9,14 +9,14 @@ namespace shoal::route::router_test {
 namespace {
 
 using test::contains;
-using Ids = std::vector<Router::TaskId>;
+using Ids = std::vector<TaskId>;
 using Names = std::vector<std::string>;
 
 struct Proxy {
   Proxy() { router.set_knowledge({true, true}); }
 
-  Router::Grant claim(Router::TaskId id, const std::string& backend, const std::string& routes, bool strips = false,
-                      std::string_view pairs = "") {
+  Grant claim(TaskId id, const std::string& backend, const std::string& routes, bool strips = false,
+              std::string_view pairs = "") {
     return router.set_task(now_ms, id, {backend, {routes, Options(strips, pairs)}, true});
   }
   /// Re-evaluates the tasks' routes if needed, as the real proxy does after each input. Returns the tasks whose result
@@ -35,7 +35,7 @@ struct Proxy {
     return routes.contains(route) ? routes.at(route).backend : "none";
   }
   [[nodiscard]] const Entry& entry(const std::string& route) const { return *router.table().find(route); }
-  [[nodiscard]] const Router::Grant& verdict(Router::TaskId id) const { return *router.verdict(id); }
+  [[nodiscard]] const Grant& verdict(TaskId id) const { return *router.verdict(id); }
 
   Router router;
   std::int64_t now_ms = 1000;
@@ -44,7 +44,7 @@ struct Proxy {
 }  // namespace
 
 TEST_CASE_FIXTURE(Proxy, "A free route is granted, and a backend has the routes of all its tasks") {
-  CHECK(claim(1, "web", "a.com") == Router::Grant{{"a.com"}, "", false, true});
+  CHECK(claim(1, "web", "a.com") == Grant{{"a.com"}, "", false, true});
   const std::uint64_t changes = router.changes();
   CHECK(claim(2, "web", "a.com").granted == Names{"a.com"});
   CHECK(router.changes() == changes);
@@ -101,7 +101,7 @@ TEST_CASE_FIXTURE(Proxy, "A route outlives its last task") {
 TEST_CASE_FIXTURE(Proxy, "A second backend is refused until the owner's last task has gone") {
   claim(1, "old", "a.com");
   claim(2, "old", "a.com");
-  const Router::Grant refused = claim(3, "new", "a.com");
+  const Grant refused = claim(3, "new", "a.com");
   CHECK(refused.refusal ==
         "the route a.com belongs to the backend `old`, which has tasks; stop those, or join it with --backend old");
   CHECK_FALSE(refused.is_admitted);
@@ -110,7 +110,7 @@ TEST_CASE_FIXTURE(Proxy, "A second backend is refused until the owner's last tas
   CHECK(settle().empty());
   router.remove_task(2);
   CHECK(settle() == Ids{3});
-  CHECK(verdict(3) == Router::Grant{{"a.com"}, "", false, true});
+  CHECK(verdict(3) == Grant{{"a.com"}, "", false, true});
   CHECK(backend_of("a.com") == "new");
   CHECK_FALSE(claim(1, "old", "a.com").is_admitted);
 }
@@ -135,7 +135,7 @@ TEST_CASE_FIXTURE(Proxy, "A task that changes its backend takes its route along"
 TEST_CASE_FIXTURE(Proxy, "A bad or refused route costs its task that route alone") {
   claim(1, "web", "a.com");
   for (const char* routes : {"a.com b.com", "b.com c.com/a;b"}) {
-    const Router::Grant partly = claim(2, "shop", routes);
+    const Grant partly = claim(2, "shop", routes);
     CHECK((partly.is_admitted && !partly.refusal.empty()));
     CHECK(partly.granted == Names{"b.com"});
   }
@@ -181,7 +181,7 @@ TEST_CASE_FIXTURE(Proxy, "Only hosts under proxy.domains are served, whoever has
 
 TEST_CASE_FIXTURE(Proxy, "Only the default backend's tasks without a route get the default route") {
   router.set_rules({{}, {}, "shoal"});
-  CHECK(claim(1, "other", "") == Router::Grant{});
+  CHECK(claim(1, "other", "") == Grant{});
   CHECK(claim(2, "shoal", "a.com").granted == Names{"a.com"});
   CHECK(backend_of("*") == "none");
   CHECK(claim(3, "shoal", "").granted == Names{"*"});
@@ -191,7 +191,7 @@ TEST_CASE_FIXTURE(Proxy, "Only the default backend's tasks without a route get t
 }
 
 TEST_CASE_FIXTURE(Proxy, "With proxy.domains, a task gets the default route only if somebody has asked for that") {
-  Router::Rules rules{{"a.com"}, {}, "shoal"};
+  Rules rules{{"a.com"}, {}, "shoal"};
   router.set_rules(rules);
   CHECK(contains(claim(1, "shoal", "").refusal, "set --route to its host, or to '*'"));
   CHECK((!verdict(1).is_admitted && router.in_force().empty()));
@@ -215,14 +215,14 @@ TEST_CASE_FIXTURE(Proxy, "With proxy.domains, a task gets the default route only
     rules.fixed = {{"a.com", {"shoal"}}};
     router.set_rules(rules);
     settle();
-    CHECK((verdict(1) == Router::Grant{} && backend_of("*") == "none"));
+    CHECK((verdict(1) == Grant{} && backend_of("*") == "none"));
   }
 }
 
 TEST_CASE_FIXTURE(Proxy, "No task joins one of the proxy's own sections") {
   router.set_rules({{}, {}, "", {"stats"}});
   for (const char* backend : {"shoal_successor", "stats"}) {
-    const Router::Grant refused = claim(1, backend, "a.com");
+    const Grant refused = claim(1, backend, "a.com");
     CHECK((!refused.is_admitted && contains(refused.refusal, "choose another with --backend")));
   }
   hear("b.com", {{"stats"}, 1, 1});
@@ -289,7 +289,7 @@ TEST_CASE_FIXTURE(Proxy, "Options from another proxy stay until this one has had
 TEST_CASE_FIXTURE(Proxy, "A task gets no requests whose prefix is not as it expects") {
   claim(1, "api", "a.com a.com/api", true);
   CHECK(router.in_force() == Routes{{"a.com", {"api"}}, {"a.com/api", {"api", Options(true, "")}}});
-  const Router::Grant refused = claim(2, "api", "b.com a.com/api");
+  const Grant refused = claim(2, "api", "b.com a.com/api");
   CHECK((!refused.is_admitted && contains(refused.refusal, "task.strip_prefix")));
   CHECK(backend_of("b.com") == "none");
   router.remove_task(1);
@@ -320,7 +320,18 @@ TEST_CASE_FIXTURE(Proxy, "A proxy that has just started knows the tasks of the r
   claim(1, "old", "a.com b.com");
   router.remove_task(1);
   CHECK(router.remove_route(now_ms, "b.com") == "");
-  CHECK(claim(2, "new", "a.com stored.com") == Router::Grant{{"a.com"}, "", true, true});
+  CHECK(claim(2, "new", "a.com stored.com") == Grant{{"a.com"}, "", true, true});
+}
+
+TEST_CASE_FIXTURE(Proxy, "A backend changes its own route as soon as no unknown task gets its requests") {
+  router.set_knowledge({.has_peers_routes = true, .unheard = route::Names{"api"}});
+  REQUIRE(router.load("a.com/api", {{"api", Options(true, "")}, 1, 1}));
+  REQUIRE(router.load("b.com", {{"old"}, 1, 1}));
+  CHECK_FALSE(claim(1, "api", "a.com/api").is_admitted);
+  claim(2, "new", "b.com");
+  router.set_knowledge({.has_peers_routes = true, .unheard = route::Names()});
+  CHECK(settle() == Ids{1});
+  CHECK(router.in_force() == Routes{{"a.com/api", {"api"}}, {"b.com", {"old"}}});
 }
 
 TEST_CASE_FIXTURE(Proxy, "An owner that another proxy has named has five seconds to show its tasks") {
@@ -388,7 +399,7 @@ TEST_CASE_FIXTURE(Proxy, "An owner yields to an earlier claim, and to one made w
 
 TEST_CASE_FIXTURE(Proxy, "The 10,001st route is refused until one is removed") {
   for (std::size_t i = 1; i < kRoutesMax; ++i) REQUIRE(router.load("h" + std::to_string(i), {{"old"}, 1, 1}));
-  const Router::Grant partly = claim(1, "web", "a.com b.com h1");
+  const Grant partly = claim(1, "web", "a.com b.com h1");
   CHECK(partly.granted == Names{"a.com", "h1"});
   CHECK(contains(partly.refusal, "b.com exceeds the limit of 10000 routes and 1000 backends; remove unused ones"));
   CHECK(router.remove_route(now_ms, "h2") == "");
@@ -397,7 +408,7 @@ TEST_CASE_FIXTURE(Proxy, "The 10,001st route is refused until one is removed") {
 }
 
 TEST_CASE_FIXTURE(Proxy, "The 1,001st backend is refused, while the others get more routes") {
-  for (Router::TaskId id = 1; id <= kBackendsMax; ++id) {
+  for (TaskId id = 1; id <= kBackendsMax; ++id) {
     REQUIRE(claim(id, "b" + std::to_string(id), "h" + std::to_string(id)).refusal == "");
   }
   CHECK(contains(claim(0, "web", "a.com").refusal, "exceeds the limit"));

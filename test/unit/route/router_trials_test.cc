@@ -1,12 +1,14 @@
 // Tests how the router lets a running task change its routes.
 #include <doctest/doctest.h>
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/rng.h"
 #include "route/added_protection.h"
 #include "route/proposal.h"
+#include "route/questions.h"
 #include "route/router.h"
 #include "support/texts.h"
 
@@ -23,11 +25,15 @@ struct Proxy {
     router.set_knowledge({true, true});
   }
 
-  void announce(const Declaration& declaration, std::vector<Declaration> former = {}) {
-    Router::Task task{"web", declaration, true};
+  void announce(const Declaration& declaration, std::optional<Declaration> former = {}) {
+    Task task{"web", declaration, true};
     task.former = std::move(former);
     static_cast<void>(router.set_task(++now_ms, 1, task));
+    settle();
+  }
+  void settle() {
     static_cast<void>(router.review(++now_ms));
+    router.tidy(now_ms);
   }
   void start_shop(const std::string& routes) {
     static_cast<void>(router.set_task(++now_ms, 2, {"shop", declared(routes), true}));
@@ -49,19 +55,19 @@ struct Proxy {
 
 TEST_CASE_FIXTURE(Proxy, "The former routes and their protection last until the trial has passed") {
   announce(old);
-  announce(fresh, {old});
+  announce(fresh, old);
   CHECK(table() == "new.com>web(auth=staff)old.com>web(auth=staff)");
-  CHECK_FALSE(router.progress_of({"web", fresh}).is_final);
+  CHECK_FALSE(progress_of(router.facts(), {"web", fresh}).is_final);
   announce(fresh);
   CHECK(table() == "new.com>web()");
-  CHECK(router.progress_of({"web", fresh}).is_final);
+  CHECK(progress_of(router.facts(), {"web", fresh}).is_final);
 }
 
 TEST_CASE_FIXTURE(Proxy, "A failed trial leaves the routes as they were") {
   announce(old);
   const std::string before = table();
-  announce(fresh, {old});
-  announce(old, {fresh});
+  announce(fresh, old);
+  announce(old, fresh);
   announce(old);
   CHECK(table() == before);
 }
@@ -71,9 +77,9 @@ TEST_CASE_FIXTURE(Proxy, "The last task's failed trial takes back the options th
   announce(fresh);
   static_cast<void>(router.set_task(++now_ms, 2, {"web", hasty, true}));
   CHECK(table() == "new.com>web()");
-  announce(hasty, {fresh});
+  announce(hasty, fresh);
   CHECK(table() == "new.com>web(timeout=5ms)");
-  announce(fresh, {fresh, hasty});
+  announce(fresh, hasty);
   announce(fresh);
   CHECK(table() == "new.com>web()");
 }
@@ -82,9 +88,9 @@ TEST_CASE_FIXTURE(Proxy, "A route that a task gives up does not pass to another 
   start_shop("shop.com");
   const Declaration blog = declared("shop.com/blog");
   announce(blog);
-  announce(fresh, {blog});
+  announce(fresh, blog);
   announce(fresh);
-  CHECK(router.progress_of({"web", fresh}).unclaimed == std::vector<std::string>{"shop.com/blog"});
+  CHECK(progress_of(router.facts(), {"web", fresh}).unclaimed == std::vector<std::string>{"shop.com/blog"});
 }
 
 TEST_CASE_FIXTURE(Proxy, "A rejected route goes when the last task that has tried it gives it up") {
@@ -92,13 +98,14 @@ TEST_CASE_FIXTURE(Proxy, "A rejected route goes when the last task that has trie
   announce(fresh);
   const std::string before = table();
   const Declaration tried = declared("new.com shop.com/blog");
-  announce(tried, {fresh});
-  static_cast<void>(router.set_task(++now_ms, 3, {"web", tried, true}));
-  announce(fresh, {tried});
+  announce(tried, fresh);
+  static_cast<void>(
+      router.set_task(++now_ms, 3, {.backend = "web", .declaration = tried, .is_ready = true, .former = fresh}));
+  announce(fresh, tried);
   announce(fresh);
   CHECK(table() != before);
   router.remove_task(3);
-  static_cast<void>(router.review(++now_ms));
+  settle();
   CHECK(table() == before);
 }
 
@@ -106,23 +113,31 @@ TEST_CASE_FIXTURE(Proxy, "A former route does not strip the prefix for a wider r
   const Declaration stripped{"a.com/v1", Options(true, "")};
   const Declaration whole = declared("a.com");
   announce(stripped);
-  announce(whole, {stripped});
+  announce(whole, stripped);
   CHECK(table() == "a.com>web()");
-  announce(stripped, {stripped, whole});
+  announce(stripped, whole);
   announce(stripped);
   CHECK(table() == "a.com/v1>web(strip)");
 }
 
-TEST_CASE_FIXTURE(Proxy, "A route that is given up in the proxy's first minute goes after that minute") {
+TEST_CASE_FIXTURE(Proxy, "A route that is given up stays while an unknown task may be serving it") {
   announce(declared("new.com old.com"));
-  router.set_knowledge({true, false, now_ms + 1});
-  announce(fresh, {declared("new.com old.com")});
+  router.set_knowledge({true, false, now_ms + 1, Names{"web"}});
+  announce(fresh, declared("new.com old.com"));
   announce(fresh);
-  CHECK(router.progress_of({"web", fresh}).leaving == std::vector<std::string>{"old.com"});
-  CHECK(router.has_unsettled());
-  router.set_knowledge({true, true});
-  static_cast<void>(router.review(now_ms + 60'000));
-  CHECK((table() == "new.com>web()" && !router.has_unsettled()));
+  CHECK(progress_of(router.facts(), {"web", fresh}).leaving == std::vector<std::string>{"old.com"});
+  router.set_knowledge({true, false, now_ms + 1, Names{"shop"}});
+  settle();
+  CHECK(table() == "new.com>web()");
+}
+
+TEST_CASE("The condition of a reload is a last word of the entry") {
+  const Entry entry{{"web"}, 1, 2, {"", 0, {"o", Options(true, "auth=b")}, 4, Trial::kAdded}};
+  CHECK(to_text(entry) == "web 1 2 ?a,o,4,strip%20auth%3Db");
+  CHECK(parse_entry(to_text(entry)) == entry);
+  CHECK(entry.is_newer_than({entry.target, 1, 2}));
+  CHECK(to_text(parse_entry("web 1 2 +v,3,o,4, ?c").value()) == "web 1 2 +v,3,o,4, ?c");
+  CHECK(parse_entry("web 1 2 ? ?x ?f ?aa ?a,o,x,") == Entry{{"web"}, 1, 2});
 }
 
 TEST_CASE("An added protection brings none of the other changes along, and lifts nothing") {
@@ -160,11 +175,11 @@ TEST_CASE_FIXTURE(Proxy, "A proposal changes nothing, and a final refusal comes 
   start_shop("shop.com");
   announce(old);
   const std::string before = table();
-  CHECK(router.objection_to(now_ms, {"web", fresh}).reason.empty());
-  CHECK(test::contains(router.objection_to(now_ms, {"web", declared("a.com", "auth=other")}).reason, "other"));
+  CHECK(refusal_of(router.facts(), {"web", fresh}).reason.empty());
+  CHECK(test::contains(refusal_of(router.facts(), {"web", declared("a.com", "auth=other")}).reason, "other"));
   router.set_knowledge({false, false, now_ms});
-  CHECK(router.objection_to(now_ms, {"web", fresh}).is_temporary);
-  const Router::Refusal taken = router.objection_to(now_ms, {"web", declared("new.com shop.com")});
+  CHECK(refusal_of(router.facts(), {"web", fresh}).is_temporary);
+  const Refusal taken = refusal_of(router.facts(), {"web", declared("new.com shop.com")});
   CHECK((test::contains(taken.reason, "shop.com") && !taken.is_temporary));
   CHECK(table() == before);
 }

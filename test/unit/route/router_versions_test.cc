@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "route/proxy_map.h"
+#include "route/questions.h"
 #include "route/router.h"
 
 namespace shoal::route::router_versions_test {
@@ -18,17 +19,17 @@ struct Site {
     router.set_knowledge({true, knows_all_tasks, now_ms});
   }
   /// Task N runs the version "v=N".
-  Router::Grant claim(Router::TaskId id, Role role, const std::string& routes, std::string_view pairs) {
+  Grant claim(TaskId id, Role role, const std::string& routes, std::string_view pairs) {
     const Declaration declaration{routes, Options(false, pairs)};
     return router.set_task(++now_ms, id, {"web", declaration, true, role, "v=" + std::to_string(id), choice.revision});
   }
   /// Simulates a command that gives all requests to the version of task `id`.
-  void choose(Router::TaskId id, Role of_others = Role::kStandby) {
+  void choose(TaskId id, Role of_others = Role::kStandby) {
     now_ms += 100;
     choice = {static_cast<std::uint64_t>(now_ms), true, {"v=" + std::to_string(id)}};
-    for (const Router::TaskId each : {1U, 2U}) {
+    for (const TaskId each : {1U, 2U}) {
       if (router.task(each) == nullptr) continue;
-      Router::Task task = *router.task(each);
+      Task task = *router.task(each);
       task.role = each == id ? Role::kChosen : of_others;
       task.revision = choice.revision;
       if (task.role == Role::kRolledBack) choice.rolled_back.insert(task.version);
@@ -179,23 +180,19 @@ TEST_CASE_FIXTURE(Site, "A rollback after a restart returns a route to its servi
   roll_back();
   CHECK(!router.in_force().contains("o.com/api"));
   CHECK(router.verdict(2)->deferred.size() == 1);
-  CHECK(router.strays({}).empty());
+  CHECK(strays_of(router.facts(), {}).empty());
 }
 
-TEST_CASE_FIXTURE(Site, "A rollback keeps and reports a route that it cannot remove safely") {
-  SUBCASE("another service has got a wider route since") {
-    switch_to("a.com o.com/api");
-    add_other("o.com");
-  }
-  SUBCASE("a later route inherits its protection") {
-    switch_to("a.com o.com/api", "", "2.auth=a");
-    add_other("o.com/api[x-canary:yes]");
-  }
+TEST_CASE_FIXTURE(Site, "A rollback keeps and reports a route whose protection a later route inherits") {
+  switch_to("a.com o.com/api", "", "2.auth=a");
+  add_other("o.com/api[x-canary:yes]");
   roll_back();
   router.remove_task(2);
+  router.remove_task(9);
+  follow();
   CHECK(router.in_force().at("o.com/api").backend == "web");
-  REQUIRE(router.strays("web").size() == 1);
-  CHECK(router.strays("web")[0].is_rolled_back);
+  REQUIRE(strays_of(router.facts(), "web").size() == 1);
+  CHECK(strays_of(router.facts(), "web")[0].is_rolled_back);
 }
 
 TEST_CASE_FIXTURE(Site, "A rollback after a restart gives a route back to its former backend, with its options") {
@@ -209,7 +206,7 @@ TEST_CASE_FIXTURE(Site, "A rollback after a restart gives a route back to its fo
   claim(2, Role::kChosen, "a.com o.com", "");
   roll_back();
   CHECK(router.in_force().at("o.com") == before.at("o.com"));
-  CHECK(router.strays({}).empty());
+  CHECK(strays_of(router.facts(), {}).empty());
 }
 
 TEST_CASE_FIXTURE(Site, "A rollback restores the options of a route that an earlier version has left behind") {
@@ -231,7 +228,7 @@ TEST_CASE_FIXTURE(Site, "A rollback restores the options of a route that an earl
   }
   roll_back();
   CHECK(of_admin() == "auth=a max_body=1K");
-  CHECK(router.table().routes_with_origin().empty());
+  CHECK(router.table().conditional().empty());
 }
 
 TEST_CASE_FIXTURE(Site, "The options of a rolled-back version are not kept for a later rollback") {
@@ -242,7 +239,53 @@ TEST_CASE_FIXTURE(Site, "The options of a rolled-back version are not kept for a
   REQUIRE(options().empty());
   roll_back();
   CHECK(options() == "auth=a");
-  CHECK(router.table().routes_with_origin().empty());
+  CHECK(router.table().conditional().empty());
+}
+
+TEST_CASE_FIXTURE(Site, "The routes of a first version go only if its deployment fails") {
+  add_other("o.com");
+  router.remove_task(9);
+  choice.starting = {"v=1"};
+  claim(1, Role::kChosen, "a.com a.com/admin o.com", "2.auth=a");
+  follow();
+  const bool has_passed = [this] {
+    SUBCASE("it passes") { choice.starting.clear(); }
+    SUBCASE("it fails") {}
+    return choice.starting.empty();
+  }();
+  follow();
+  router.remove_task(1);
+  restart();
+  router.set_knowledge({true, false, now_ms, Names()});
+  choice = {choice.revision + 100};
+  follow();
+  CHECK(router.in_force().at("o.com").backend == (has_passed ? "web" : "other"));
+  CHECK(router.in_force().contains("a.com") == has_passed);
+  CHECK(router.in_force().contains("a.com/admin") == has_passed);
+}
+
+TEST_CASE_FIXTURE(Site, "A new version that takes over gets its options, and keeps the chosen version's protection") {
+  SUBCASE("a task has added the route") {}
+  SUBCASE("the settings have the route") {
+    router.set_rules({.fixed = {{"a.com", {"web"}}}, .applies_options = true, .auth_names = {"a"}});
+  }
+  claim(1, Role::kChosen, "a.com", "auth=a max_body=1K timeout=1m");
+  claim(2, Role::kSuccessor, "a.com", "max_body=1M");
+  follow();
+  CHECK(options() == "auth=a max_body=1K timeout=1m");
+  router.remove_task(1);
+  follow();
+  CHECK(options() == "auth=a max_body=1M");
+  claim(1, Role::kChosen, "a.com", "auth=a max_body=1K timeout=1m");
+  follow();
+  CHECK(options() == "auth=a max_body=1K timeout=1m");
+}
+
+TEST_CASE_FIXTURE(Site, "A rollback passes a route to a wider one that has appeared since") {
+  switch_to("a.com o.com/api");
+  add_other("o.com");
+  roll_back();
+  CHECK(!router.in_force().contains("o.com/api"));
 }
 
 TEST_CASE_FIXTURE(Site, "Only a task under a rule waits for the route of a backend that has just stopped") {
@@ -276,7 +319,8 @@ TEST_CASE_FIXTURE(Site, "A route that has outlived its version stays when that t
   CHECK(router.in_force().contains("b.com"));
 }
 
-TEST_CASE_FIXTURE(Site, "A proxy takes back neither a route that is ahead of its rule, nor one that a peer restores") {
+TEST_CASE_FIXTURE(Site,
+                  "A proxy keeps a route that is ahead of its rule, and does not serve one that a peer restores") {
   claim(1, Role::kChosen, "a.com", "");
   choice.rolled_back.insert("v=2");
   router.merge(now_ms, "b.com", {{"web"}, 1050, 1050, {"v=2", 1040}});
@@ -287,8 +331,8 @@ TEST_CASE_FIXTURE(Site, "A proxy takes back neither a route that is ahead of its
   REQUIRE(!router.in_force().contains("b.com"));
   router.merge(now_ms, "b.com", {{"web"}, 1050, 2000, {"v=2", 1040}});
   follow();
-  REQUIRE(router.strays("web").size() == 1);
-  CHECK(router.strays("web")[0].is_disputed);
+  CHECK(!router.in_force().contains("b.com"));
+  CHECK(router.table().find("b.com")->version == 2000);
 }
 
 TEST_CASE("An origin is a word that earlier releases skip, and never makes an entry too long") {
@@ -299,7 +343,7 @@ TEST_CASE("An origin is a word that earlier releases skip, and never makes an en
   CHECK(parse_entry("web 1 2 +v,x, + +%zz,1, +v,1,t +v,1,o,1,%zz") == Entry{{"web"}, 1, 2});
   RouteTable table;
   CHECK(table.put("a.com", {{"web"}, 1, 2, {std::string(RouteTable::kLineMax, 'v'), 3}}));
-  CHECK(table.routes_with_origin().empty());
+  CHECK(table.conditional().empty());
 }
 
 TEST_CASE_FIXTURE(Site, "Under a rule, a task with an unknown auth stays out even if it is chosen") {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "status/routes/declared_routes.h"
-#include "status/routes/route_admission.h"
+#include "sidecar/routes/declared_routes.h"
+#include "sidecar/routes/route_admission.h"
 #include "status/routes/route_status.h"
 #include "unit/sidecar/harness.h"
 
@@ -38,8 +38,8 @@ struct Proxy : sidecar::Harness, sidecar::RouteJudge {
   }
 
   route::Router router;
-  DeclaredRoutes declared{1};
-  RouteAdmission admission{*core, declared, router};
+  sidecar::DeclaredRoutes declared{1};
+  sidecar::RouteAdmission admission{*core, declared, router};
   route::Routes published;
   std::string fault;
   std::optional<BackendReload> reload;
@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(Proxy, "a task of a new backend waits for the reload") {
 }
 
 TEST_CASE_FIXTURE(Proxy, "a route outside the proxy's domains is refused") {
-  route::Router::Rules rules;
+  route::Rules rules;
   rules.domains = {"example.org"};
   router.set_rules(rules);
   start("a", 1);
@@ -116,7 +116,7 @@ TEST_CASE_FIXTURE(Proxy, "a declaration takes up room until its task has departe
 }
 
 TEST_CASE("the routes of a key in etcd may change, but those of a task may not") {
-  DeclaredRoutes declared(2);
+  sidecar::DeclaredRoutes declared(2);
   CHECK(declared.put({}, {"key", "web", 0}, {"a.test"}, {}));
   CHECK(declared.put({}, {"key", "web", 0}, {"b.test"}, {}));
   CHECK(declared.put({}, {"task", "web", 1}, {"a.test"}, {}));
@@ -126,7 +126,7 @@ TEST_CASE("the routes of a key in etcd may change, but those of a task may not")
 }
 
 TEST_CASE("one token's declarations leave half of the table to the others") {
-  DeclaredRoutes declared(4);
+  sidecar::DeclaredRoutes declared(4);
   for (std::uint64_t start = 1; start <= 3; ++start) {
     CHECK(declared.put({}, {"greedy", "web", start}, {"a.test"}, {.seq = 1, .token = 7}) == (start <= 2));
   }

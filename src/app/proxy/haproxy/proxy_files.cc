@@ -136,16 +136,15 @@ proxy::ConfigOptions config_options(const config::Config& config, const proxy::I
           .open_files = reactor::hard_descriptor_limit()};
 }
 
-route::Router::Rules router_rules(const config::Config& config) {
-  route::Router::Rules rules{
-      config.proxy.domains, config.proxy.routes, config.proxy.is_on ? config.haproxy.backend : "",
-      proxy::own_sections(config.proxy.lines, "frontend"), config.proxy.is_on && config.proxy.has_lua};
+route::Rules router_rules(const config::Config& config) {
+  route::Rules rules{config.proxy.domains, config.proxy.routes, config.proxy.is_on ? config.haproxy.backend : "",
+                     proxy::own_sections(config.proxy.lines, "frontend"), config.proxy.is_on && config.proxy.has_lua};
   for (const auto& [name, scheme] : config.proxy.auth) rules.auth_names.insert(name);
   rules.is_default_backend_named = config.haproxy.is_backend_given;
   return rules;
 }
 
-route::MapEntries map_entries_for(const route::Router::Rules& rules, const route::Routes& routes) {
+route::MapEntries map_entries_for(const route::Rules& rules, const route::Routes& routes) {
   return rules.applies_options ? route::proxy_map_entries(routes) : route::map_entries(routes);
 }
 

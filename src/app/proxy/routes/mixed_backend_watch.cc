@@ -23,9 +23,9 @@ void MixedBackendWatch::on_tasks_changed() {
 }
 
 void MixedBackendWatch::find_trouble(std::vector<admin::Finding>& out) const {
-  std::vector<const route::Router::Task*> tasks;
+  std::vector<const route::Task*> tasks;
   for (std::uint32_t id = 0; id < registry_.size(); ++id) {
-    const route::Router::Task* const task = router_.admitted_task(id);
+    const route::Task* const task = router_.admitted_task(id);
     // Skip a task's entry in the registry if another entry already owns the same address. The same task can appear
     // through both gossip and etcd. An etcd key written by a third-party tool lacks the task's routes, so the duplicate
     // would look like a different service.

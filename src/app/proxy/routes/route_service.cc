@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "admin/servers.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "reactor/system.h"
 #include "route/inheritance.h"
@@ -30,6 +31,16 @@ std::string option_names(const route::Options& options) {
     if (options.is_on(option.name)) out.append(out.empty() ? "" : " ").append(option.name);
   }
   return out;
+}
+
+std::uint64_t recent_requests(Instant now, const sidecar::Core& core, std::string_view backend) {
+  std::uint64_t sum = 0;
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    for (const sidecar::Server& server : core.instance(proxy).table().rows()) {
+      if (server.used && server.backend == backend) sum += server.traffic().recent(now).requests;
+    }
+  }
+  return sum;
 }
 
 /// Returns the target that the requests for `place` had `before` a new route took them to `target`. The result has no
@@ -94,8 +105,8 @@ RouteService::RouteService(reactor::Loop& loop, const config::Config& config, Lo
   if (reloads_ != nullptr) reloads_->on_lost_files([this] { seen_changes_ = UINT64_MAX; });
 }
 
-void RouteService::on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration,
-                               status::DeclaredRoutes::Stage stage) {
+void RouteService::on_declared(sidecar::DeclaredRoutes::Key key, const route::Declaration& declaration,
+                               sidecar::DeclaredRoutes::Stage stage) {
   const std::uint32_t first = core_.registry().find(key.node);
   if (!declared_.put(loop_.now(), std::move(key), declaration, stage)) return;
   core_.registry().each_of_node(first, [this](std::uint32_t record) { news_.push_back(record); });
@@ -103,17 +114,18 @@ void RouteService::on_declared(status::DeclaredRoutes::Key key, const route::Dec
 
 void RouteService::review(route::Proposal proposal, admin::SidecarReport& out) const {
   if (proposal.backend.empty()) proposal.backend = config_.haproxy.backend;
-  const route::Router::Refusal refusal = router_.objection_to(reactor::wall_clock_ms(), proposal);
+  const route::Refusal refusal = route::refusal_of(router_.facts(), proposal);
   out.refusal = refusal.reason;
-  route::Router::Progress progress = router_.progress_of(proposal);
+  route::Progress progress = route::progress_of(router_.facts(), proposal);
   const bool is_published = is_current() && (reloads_ == nullptr || !reloads_->is_loading());
   out.proposal = {progress.is_granted && is_published, progress.is_final,    progress.has_pending_options,
                   std::move(progress.unclaimed),       refusal.is_temporary, std::move(progress.leaving)};
+  out.proposal->is_quiet = recent_requests(loop_.now(), core_, proposal.backend) < admin::kBusyRequests;
 }
 
 bool RouteService::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
   mixed_.on_tasks_changed();
-  const status::RouteAdmission::Published published{published_routes(), published_changes()};
+  const sidecar::RouteAdmission::Published published{published_routes(), published_changes()};
   return admission_.admits(reactor::wall_clock_ms(), published, record, is_allowed, is_ready);
 }
 
@@ -139,7 +151,7 @@ void RouteService::amend(admin::BackendShares& shares) const {
   }
   const std::uint64_t revision = admission_.roles().revision_of(shares.backend);
   protection_changes_.amend(revision, shares);
-  if (!shares.rule.empty()) status::add_rolled_back_routes(router_, revision, shares);
+  if (revision != 0 || !shares.rule.empty()) status::add_rolled_back_routes(router_, revision, shares);
 }
 
 void RouteService::amend(const sidecar::TaskRecord& record, announce::Standing& standing) const {
@@ -159,14 +171,20 @@ const route::Routes& RouteService::published_routes() const {
 }
 
 void RouteService::poll(bool is_catching_up, std::span<const haproxy::FileServer> file_servers) {
-  router_.set_knowledge({!is_catching_up, core_.knows_all(loop_.now()), started_ms_});
+  const bool knows_all = core_.knows_all(loop_.now());
+  const bool awaits_tasks = !knows_all && unheard_ != route::Names();
+  if (awaits_tasks && loop_.now() >= survey_at_) {
+    survey_at_ = loop_.now() + kReviewInterval;
+    unheard_ = sidecar::unheard_backends(core_);
+  }
+  router_.set_knowledge({!is_catching_up, knows_all, started_ms_, unheard_});
   const bool is_loading = reloads_ != nullptr && reloads_->is_loading();
   follower_.poll(reactor::wall_clock_ms(), {published_changes(), file_servers, is_loading}, news_);
   if (router_.needs_review()) {
     const std::vector<std::uint32_t> changed = router_.review(reactor::wall_clock_ms());
     news_.insert(news_.end(), changed.begin(), changed.end());
   }
-  router_.follow_revocations(reactor::wall_clock_ms());
+  router_.tidy(reactor::wall_clock_ms());
   // Do not publish while routes are still being fetched from other proxies. If example.com/api had not arrived yet, its
   // requests would match the route example.com and reach the wrong backend.
   if (!is_catching_up && std::exchange(seen_changes_, router_.changes()) != router_.changes()) publisher_.invalidate();
@@ -180,7 +198,7 @@ void RouteService::poll(bool is_catching_up, std::span<const haproxy::FileServer
   }
   if (follower_.is_due(published_changes())) timer_.at(loop_.now());
   if (!is_catching_up && (router_.needs_review() || seen_changes_ != router_.changes())) timer_.at(loop_.now());
-  if (timer_.deadline() == kNever && (router_.has_unsettled() || admission_.has_failed_tasks())) {
+  if (timer_.deadline() == kNever && (awaits_tasks || router_.has_unsettled() || admission_.has_failed_tasks())) {
     timer_.at(loop_.now() + kReviewInterval);
   }
 }
@@ -207,7 +225,7 @@ void RouteService::on_published() {
     const auto old = before->find(route);
     // Warn if the new backend lacks the old backend's custom haproxy.cfg lines. The router does not let a task move a
     // route in this way, but proxy.routes or a proxy with different settings can.
-    if (old != before->end() && router_.loses_lines(old->second.backend, target.backend)) {
+    if (old != before->end() && router_.facts().loses_lines(old->second.backend, target.backend)) {
       log_.warn("a route has moved to a backend that lacks the lines of its last one",
                 {{"route", route},
                  {"backend", target.backend},
@@ -238,7 +256,7 @@ void RouteService::on_published() {
     if (logged_routes_->contains(route) || ++lines > kRoutesLoggedMax) continue;
     log_.info("route is removed", {{"route", route}, {"backend", target.backend}});
     // The route's requests now take a wider route. If that leads to the same tasks, its protection counts instead.
-    const auto wider = logged_routes_->find(router_.route_below(route));
+    const auto wider = logged_routes_->find(router_.facts().route_below(route));
     if (wider != logged_routes_->end() && wider->second.backend == target.backend) {
       note_protection(route, target, wider->second.options);
     }

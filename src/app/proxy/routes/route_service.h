@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -14,13 +15,14 @@
 #include "app/proxy/haproxy/loader_driver.h"
 #include "app/proxy/haproxy/publisher.h"
 #include "app/proxy/routes/mixed_backend_watch.h"
+#include "route/questions.h"
 #include "route/router.h"
+#include "sidecar/routes/declared_routes.h"
+#include "sidecar/routes/route_admission.h"
+#include "sidecar/routes/version_follower.h"
 #include "sidecar/runtime/route_judge.h"
-#include "status/routes/declared_routes.h"
 #include "status/routes/protection_changes.h"
-#include "status/routes/route_admission.h"
 #include "status/routes/route_status.h"
-#include "status/routes/version_follower.h"
 
 namespace shoal::app {
 
@@ -35,10 +37,10 @@ class RouteService final : public sidecar::RouteJudge {
 
   /// Stores the routes that a task declares in its announcement or etcd key. Call this before passing that announcement
   /// or key to sidecar::Core.
-  void on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration,
-                   status::DeclaredRoutes::Stage stage);
-  /// See status::DeclaredRoutes::carry_over.
-  void on_renamed(const status::DeclaredRoutes::Key& from, const status::DeclaredRoutes::Key& to) {
+  void on_declared(sidecar::DeclaredRoutes::Key key, const route::Declaration& declaration,
+                   sidecar::DeclaredRoutes::Stage stage);
+  /// See sidecar::DeclaredRoutes::carry_over.
+  void on_renamed(const sidecar::DeclaredRoutes::Key& from, const sidecar::DeclaredRoutes::Key& to) {
     declared_.carry_over(from, to);
   }
   /// Answers a task that wants to change its routes in a reload.
@@ -46,8 +48,8 @@ class RouteService final : public sidecar::RouteJudge {
   /// Call this at the end of each event loop iteration. `is_catching_up` is true while routes are still being fetched
   /// from other proxies or etcd, so that the route table is incomplete.
   void poll(bool is_catching_up, std::span<const haproxy::FileServer> file_servers);
-  void set_revisions(status::TaskRoles::RevisionOf of_rule) { admission_.roles().set_revisions(std::move(of_rule)); }
-  void set_permits(status::RouteAdmission::PermitOf permit_of) { admission_.set_permits(std::move(permit_of)); }
+  void set_revisions(sidecar::TaskRoles::RevisionOf of_rule) { admission_.roles().set_revisions(std::move(of_rule)); }
+  void set_permits(sidecar::RouteAdmission::PermitOf permit_of) { admission_.set_permits(std::move(permit_of)); }
   void close() { publisher_.close(); }
 
   /// Returns the routes that were last given to the publisher. HAProxy may not have them yet.
@@ -91,9 +93,9 @@ class RouteService final : public sidecar::RouteJudge {
   route::Router& router_;
   LoaderDriver* const reloads_;
   TellCore tell_core_;
-  status::DeclaredRoutes declared_;
-  status::RouteAdmission admission_;
-  status::VersionFollower follower_;
+  sidecar::DeclaredRoutes declared_;
+  sidecar::RouteAdmission admission_;
+  sidecar::VersionFollower follower_;
   status::ProtectionChanges protection_changes_;
   MixedBackendWatch mixed_;
   std::shared_ptr<const route::Routes> routes_;
@@ -104,6 +106,8 @@ class RouteService final : public sidecar::RouteJudge {
   std::vector<std::uint32_t> news_;  // These task records are waiting to be passed to `tell_core_`.
   const std::int64_t started_ms_;    // This is the Unix time at which this object was created.
   Instant sweep_at_{};
+  std::optional<route::Names> unheard_;  // This is route::Knowledge::unheard, which is next worked out at `survey_at_`.
+  Instant survey_at_{};
   bool has_caught_up_ = false;
 };
 

@@ -145,30 +145,31 @@ def test_a_version_that_fails_after_it_has_served_loses_its_route_in_the_first_m
 
 
 @test(seconds=120)
-def test_a_rollback_and_doctor_name_a_new_route_that_has_to_stay(scene):
+def test_a_rollback_passes_a_new_route_to_a_service_that_has_appeared_since(scene):
     site = Site(scene)
     site.start("v1")
     site.deploy("version=v2 --keep-old", site.task("v2", routes=(APP, API)))
     start_other(site)
-    site.deploy("--rollback", says=[f"shoal routes --remove {API}"])
-    site.expect({API: "v1"})
-    doctor.wait_for(site.proxy, f"{API} the route is left from a version that was rolled back.*--remove")
-    site.proxy.remove(API)
-    wait_until(lambda: site.client.who(API) == "other", 10, "the other service to get the requests")
+    site.deploy("--rollback", says=[f"removed the new route {API}"])
+    site.expect({API: "other"})
 
 
 @test(seconds=120)
-def test_the_advice_to_remove_a_kept_route_names_its_protection(scene):
-    site = Site(scene)
+def test_a_rollback_and_doctor_name_a_new_route_whose_protection_another_service_inherits(scene):
+    site, canary = Site(scene), [("X-Canary", "yes")]
     site.start("v1")
     site.deploy("version=v2 --keep-old", site.task("v2", f"{API} {AUTH}", routes=(APP, API)), (0, 75))
     start_other(site)
+    heir = option_task(scene, site.proxies, "heir", API, options=["match_header=X-Canary: yes"], backend="heir")
+    site.proxy.wait_serving(heir)
     site.deploy("--rollback", says=[f"--remove {API}`, which also ends its auth or allow"])
-    doctor.wait_for(site.proxy, f"--remove {API}`, which also ends its {AUTH}")
+    doctor.wait_for(site.proxy, f"{API} the route is left from a version that was rolled back.*ends its {AUTH}")
+    check(site.client.get(API, canary).status == 401, "the other service's route is open")
+    check(heir.stop() == 0, "the task's exit code")
 
     def remove():
         code, errors = with_warning(site.proxy, "routes", "--remove", API)
-        return "just started" not in errors and (code, errors)
+        return "just started" not in errors and "protects" not in errors and (code, errors)
     code, errors = wait_until(remove, 30, "the removal", every=0.3)
     warning = f"{API} had {AUTH}; its requests now take the route {OTHER}, which has no protection"
     check(code == 0 and warning in errors, f"the removal has ended with {code}: {errors}")

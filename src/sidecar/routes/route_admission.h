@@ -12,15 +12,20 @@
 
 #include "route/router.h"
 #include "sidecar/core.h"
-#include "status/routes/declared_routes.h"
-#include "status/routes/task_roles.h"
+#include "sidecar/routes/declared_routes.h"
+#include "sidecar/routes/task_roles.h"
 
-namespace shoal::status {
+namespace shoal::sidecar {
+
+/// Returns true if a request could reach the server, now or after a command that is due.
+[[nodiscard]] bool may_be_open(const Server& server);
+/// Returns the value for route::Knowledge::unheard.
+[[nodiscard]] std::optional<route::Names> unheard_backends(const Core& core);
 
 class RouteAdmission {
  public:
   /// All arguments must outlive this object.
-  RouteAdmission(const sidecar::Core& core, const DeclaredRoutes& declared, route::Router& router)
+  RouteAdmission(const Core& core, const DeclaredRoutes& declared, route::Router& router)
       : core_(core), declared_(declared), router_(router), roles_(core) {}
 
   /// A Published value says which routes HAProxy's map has.
@@ -32,11 +37,11 @@ class RouteAdmission {
   /// Returns true if the task's routes allow it to join its backend. A task with protected routes may join only once
   /// HAProxy has that protection. `is_allowed` is true if nothing else keeps the task out, and `is_ready` if it could
   /// take requests now.
-  [[nodiscard]] bool admits(std::int64_t unix_ms, const Published& published, const sidecar::TaskRecord& record,
-                            bool is_allowed, bool is_ready);
+  [[nodiscard]] bool admits(std::int64_t unix_ms, const Published& published, const TaskRecord& record, bool is_allowed,
+                            bool is_ready);
   /// Returns true if the task's server must stay closed, because HAProxy's map lacks its protection or is about to lose
   /// it. That happens to a task on standby whose protection differs from that of the chosen version.
-  [[nodiscard]] bool withholds(const sidecar::TaskRecord& record, std::uint64_t published_changes);
+  [[nodiscard]] bool withholds(const TaskRecord& record, std::uint64_t published_changes);
   using PermitOf = std::function<route::Permit(std::uint64_t token)>;
   /// Call this only if the sidecar enforces tokens.
   void set_permits(PermitOf permit_of) { permit_of_ = std::move(permit_of); }
@@ -63,16 +68,16 @@ class RouteAdmission {
     bool is_open = false;  // True if HAProxy has had the task's protection ever since withholds() last returned true.
   };
 
-  [[nodiscard]] bool routes_admit(std::int64_t unix_ms, const route::Routes& published,
-                                  const sidecar::TaskRecord& record, bool is_allowed, bool is_ready);
+  [[nodiscard]] bool routes_admit(std::int64_t unix_ms, const route::Routes& published, const TaskRecord& record,
+                                  bool is_allowed, bool is_ready);
   /// Returns true unless the task demands a protection that HAProxy may lack.
-  [[nodiscard]] bool is_cleared(const sidecar::TaskRecord& record, std::uint64_t published_changes);
+  [[nodiscard]] bool is_cleared(const TaskRecord& record, std::uint64_t published_changes);
   /// Keeps a task in rotation whose reload changes its protection. The former protection stays in force, and the task
   /// starts its new worker only once HAProxy has the new one.
-  void carry_clearance_over(const sidecar::TaskRecord& record, const route::Declaration& declaration);
+  void carry_clearance_over(const TaskRecord& record, const route::Declaration& declaration);
   void forget(std::uint32_t record);
 
-  const sidecar::Core& core_;
+  const Core& core_;
   const DeclaredRoutes& declared_;
   route::Router& router_;
   TaskRoles roles_;
@@ -82,4 +87,4 @@ class RouteAdmission {
   std::map<std::uint32_t, Clearance> cleared_;  // The key is the index of the task's record.
 };
 
-}  // namespace shoal::status
+}  // namespace shoal::sidecar

@@ -18,14 +18,14 @@
 #include "haproxy/config/config_template.h"
 #include "route/router.h"
 #include "sidecar/core.h"
-#include "status/routes/route_admission.h"
+#include "sidecar/routes/route_admission.h"
 
-namespace shoal::status {
+namespace shoal::sidecar {
 
 class VersionFollower {
  public:
   /// All arguments must outlive this object.
-  VersionFollower(const sidecar::Core& core, route::Router& router, RouteAdmission& admission)
+  VersionFollower(const Core& core, route::Router& router, RouteAdmission& admission)
       : core_(core), router_(router), admission_(admission) {}
 
   struct HaproxyState {
@@ -57,9 +57,9 @@ class VersionFollower {
   /// Returns true if a request could reach a server of the backend that needs a protection which is ending.
   [[nodiscard]] bool is_exposed(std::string_view backend, const HaproxyState& haproxy) const;
   /// Returns true if the server is known to need no protection other than those that stay.
-  [[nodiscard]] bool is_covered(const sidecar::Server& server) const;
+  [[nodiscard]] bool is_covered(const Server& server) const;
 
-  const sidecar::Core& core_;
+  const Core& core_;
   route::Router& router_;
   RouteAdmission& admission_;
   Inputs seen_;
@@ -70,4 +70,4 @@ class VersionFollower {
   std::map<std::string, std::uint64_t, std::less<>> awaited_;
 };
 
-}  // namespace shoal::status
+}  // namespace shoal::sidecar

@@ -1,19 +1,19 @@
-#include "status/routes/route_admission.h"
+#include "sidecar/routes/route_admission.h"
 
 #include <string>
 #include <string_view>
 
-#include "status/routes/route_status.h"
+#include "sidecar/table/former_servers.h"
 
-namespace shoal::status {
+namespace shoal::sidecar {
 namespace {
 
 /// Returns true if a HAProxy uses a failed task's server, or is about to use it again. While the sidecar cannot query
 /// HAProxy, as during a reload, the server's last known state is used.
-bool may_get_requests(const sidecar::Core& core, const sidecar::TaskRecord& record) {
+bool may_get_requests(const Core& core, const TaskRecord& record) {
   for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
-    const sidecar::HaproxyInstance& haproxy = core.instance(proxy);
-    const sidecar::Server* const server = haproxy.find(record);
+    const HaproxyInstance& haproxy = core.instance(proxy);
+    const Server* const server = haproxy.find(record);
     if (server == nullptr) continue;
     if (haproxy.has_read() ? server->gets_requests() : server->was_in_rotation()) return true;
     if (server->decision().is_kept() && !server->has_failed_check()) return true;
@@ -23,18 +23,37 @@ bool may_get_requests(const sidecar::Core& core, const sidecar::TaskRecord& reco
 
 /// Returns true if the task is known only from the state file, which has no routes. For a protected task this lasts
 /// until it has announced itself again, because it must not count as a task without protection meanwhile.
-bool is_restored(const sidecar::TaskRecord& record) {
+bool is_restored(const TaskRecord& record) {
   return record.is_remembered() || (record.announcement->role.is_protected && !record.announcement->role.has_routes);
 }
 
 }  // namespace
 
-bool RouteAdmission::admits(std::int64_t unix_ms, const Published& published, const sidecar::TaskRecord& record,
-                            bool is_allowed, bool is_ready) {
+bool may_be_open(const Server& server) {
+  const auto is_open = [](const Observed& shown) { return shown.present && !shown.in_maintenance(); };
+  return is_open(server.observed()) || is_open(server.last_known()) || server.retry.is_in_doubt() ||
+         wants_rotation(server.decision().goal);
+}
+
+std::optional<route::Names> unheard_backends(const Core& core) {
+  route::Names out;
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    if (!core.instance(proxy).has_read()) return std::nullopt;
+    for (const Server& server : core.instance(proxy).table().rows()) {
+      if (!server.used || server.adoption.is_foreign() || !may_be_open(server)) continue;
+      const TaskRecord* const task = present_or_moved_task(server, core.registry());
+      if (task == nullptr || is_restored(*task)) out.emplace(server.backend.view());
+    }
+  }
+  return out;
+}
+
+bool RouteAdmission::admits(std::int64_t unix_ms, const Published& published, const TaskRecord& record, bool is_allowed,
+                            bool is_ready) {
   return routes_admit(unix_ms, published.routes, record, is_allowed, is_ready) && is_cleared(record, published.changes);
 }
 
-bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t published_changes) {
+bool RouteAdmission::is_cleared(const TaskRecord& record, std::uint64_t published_changes) {
   if (!record.announcement.exists() || !record.announcement->role.is_protected) return true;
   Clearance wanted{std::string(record.node.view()), record.announcement->generation.start_id};
   if (is_restored(record)) {
@@ -49,7 +68,7 @@ bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t
   const bool was_cleared = known != cleared_.end() && known->second.node == wanted.node &&
                            known->second.start_id == wanted.start_id &&
                            (declaration == nullptr || known->second.declaration.value_or(*declaration) == *declaration);
-  const route::Router::Grant* const verdict = router_.verdict(record.index);
+  const route::Grant* const verdict = router_.verdict(record.index);
   // A task that says it is protected, but whose options say otherwise, may come from a later release or be damaged.
   const bool is_enforced = verdict != nullptr && declaration != nullptr && declaration->is_protected();
   if (!was_cleared && (!is_enforced || published_changes < verdict->protected_from)) {
@@ -62,8 +81,8 @@ bool RouteAdmission::is_cleared(const sidecar::TaskRecord& record, std::uint64_t
   return true;
 }
 
-bool RouteAdmission::withholds(const sidecar::TaskRecord& record, std::uint64_t published_changes) {
-  const route::Router::Task* const task = router_.admitted_task(record.index);
+bool RouteAdmission::withholds(const TaskRecord& record, std::uint64_t published_changes) {
+  const route::Task* const task = router_.admitted_task(record.index);
   // The router forgets a task that stops or has failed. Its server is on its way out, and must not be opened again.
   if (task == nullptr) return record.is_withheld;
   const auto known = cleared_.find(record.index);
@@ -75,8 +94,8 @@ bool RouteAdmission::withholds(const sidecar::TaskRecord& record, std::uint64_t 
   return !is_open;
 }
 
-bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& published,
-                                  const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
+bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& published, const TaskRecord& record,
+                                  bool is_allowed, bool is_ready) {
   const std::uint32_t id = record.index;
   const bool counts =
       is_allowed && record.announcement.exists() && !record.announcement.has_departed() && !is_restored(record);
@@ -98,19 +117,19 @@ bool RouteAdmission::routes_admit(std::int64_t unix_ms, const route::Routes& pub
   if (const auto known = cleared_.find(id); known != cleared_.end() && router_.verdict(id) == nullptr) {
     if (known->second.declaration || !router_.demands().protects(backend)) cleared_.erase(known);
   }
-  route::Router::Task task{std::string(backend), *declaration, is_ready};
+  route::Task task{std::string(backend), *declaration, is_ready};
   task.former = declared_.former(record);
   if (permit_of_) task.permit = permit_of_(record.token);
-  if (!task.former.empty()) carry_clearance_over(record, *declaration);
+  if (task.former) carry_clearance_over(record, *declaration);
   roles_.assign(record, router_.task(id), task);
   const auto& verdict = router_.set_task(unix_ms, id, std::move(task));
-  if (!are_published(published, verdict, backend)) unpublished_.insert(id);
+  if (!verdict.is_in(published, backend)) unpublished_.insert(id);
   if (!verdict.is_admitted) cleared_.erase(id);
   return verdict.is_admitted;
 }
 
-void RouteAdmission::carry_clearance_over(const sidecar::TaskRecord& record, const route::Declaration& declaration) {
-  const route::Router::Task* const before = router_.admitted_task(record.index);
+void RouteAdmission::carry_clearance_over(const TaskRecord& record, const route::Declaration& declaration) {
+  const route::Task* const before = router_.admitted_task(record.index);
   if (before == nullptr || !before->is_ready || before->declaration == declaration) return;
   if (before->declaration.is_protected() && !cleared_.contains(record.index)) return;
   cleared_[record.index] = {std::string(record.node.view()), record.announcement->generation.start_id, declaration,
@@ -124,7 +143,7 @@ void RouteAdmission::forget(std::uint32_t record) {
 
 bool RouteAdmission::release_failed_tasks() {
   const std::size_t released = std::erase_if(failed_, [this](std::uint32_t id) {
-    const sidecar::TaskRecord& record = core_.registry()[id];
+    const TaskRecord& record = core_.registry()[id];
     const bool is_served = record.used && may_get_requests(core_, record);
     if (!is_served) forget(id);
     return !is_served;
@@ -132,4 +151,4 @@ bool RouteAdmission::release_failed_tasks() {
   return released > 0;
 }
 
-}  // namespace shoal::status
+}  // namespace shoal::sidecar

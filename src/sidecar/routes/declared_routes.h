@@ -4,14 +4,14 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
-#include <vector>
 
 #include "base/quota.h"
 #include "route/route.h"
 #include "sidecar/tasks/registry.h"
 
-namespace shoal::status {
+namespace shoal::sidecar {
 
 class DeclaredRoutes {
  public:
@@ -37,12 +37,12 @@ class DeclaredRoutes {
   /// Call this when a key in etcd becomes known by another name, so that a trial of its routes goes on.
   void carry_over(const Key& from, Key to);
   /// Returns the task's routes, or null if they are not stored, as happens when the table was full.
-  [[nodiscard]] const route::Declaration* find(const sidecar::TaskRecord& record) const;
-  /// Returns the task's earlier declarations while it is on trial. If they are unknown, an empty one stands for them.
-  [[nodiscard]] std::vector<route::Declaration> former(const sidecar::TaskRecord& record) const;
+  [[nodiscard]] const route::Declaration* find(const TaskRecord& record) const;
+  /// Returns the task's previous declaration while it is on trial, or an empty one if that is unknown.
+  [[nodiscard]] std::optional<route::Declaration> former(const TaskRecord& record) const;
   /// Removes the entries that match no task in `registry`. Recent entries are kept, because their tasks may be about to
   /// be registered.
-  void sweep(Instant now, const sidecar::Registry& registry);
+  void sweep(Instant now, const Registry& registry);
   [[nodiscard]] bool is_full() const { return entries_.size() >= capacity_; }
 
  private:
@@ -50,15 +50,15 @@ class DeclaredRoutes {
     route::Declaration declaration;
     Instant heard_at{};
     std::uint64_t seq = 0;
-    std::vector<route::Declaration> former{};
+    std::optional<route::Declaration> former{};
     std::uint64_t token = 0;
   };
 
-  [[nodiscard]] const Entry* entry_of(const sidecar::TaskRecord& record) const;
+  [[nodiscard]] const Entry* entry_of(const TaskRecord& record) const;
 
   std::size_t capacity_;
   Quota quota_;
   std::map<Key, Entry> entries_;
 };
 
-}  // namespace shoal::status
+}  // namespace shoal::sidecar

@@ -1,15 +1,15 @@
-#include "status/routes/version_follower.h"
+#include "sidecar/routes/version_follower.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "sidecar/table/former_servers.h"
 
-namespace shoal::status {
+namespace shoal::sidecar {
 
 VersionFollower::Inputs VersionFollower::inputs_of(std::uint64_t published_changes) const {
   return {core_.file_changes(), core_.shares().changes(), router_.changes(), published_changes,
-          router_.knowledge().has_all_tasks};
+          router_.facts().knowledge.has_all_tasks};
 }
 
 bool VersionFollower::is_due(std::uint64_t published_changes) const { return seen_ != inputs_of(published_changes); }
@@ -43,8 +43,8 @@ void VersionFollower::poll(std::int64_t unix_ms, const HaproxyState& haproxy, st
     if (router_.changes() != changes) awaited_[backend] = router_.changes();
   }
   for (std::uint32_t id = 0; id < core_.registry().size(); ++id) {
-    const sidecar::TaskRecord& record = core_.registry()[id];
-    const route::Router::Task* const task = router_.admitted_task(id);
+    const TaskRecord& record = core_.registry()[id];
+    const route::Task* const task = router_.admitted_task(id);
     if (task == nullptr || !record.used) continue;
     if (record.is_withheld && route::may_serve(task->role)) switching_.insert(task->backend);
     if (admission_.withholds(record, haproxy.published_changes) != record.is_withheld) news.push_back(id);
@@ -56,9 +56,9 @@ void VersionFollower::update_roles(std::int64_t unix_ms, std::set<std::string>& 
   admission_.roles().survey();
   has_stand_ins_ = false;
   for (std::uint32_t id = 0; id < core_.registry().size(); ++id) {
-    const route::Router::Task* const known = router_.task(id);
+    const route::Task* const known = router_.task(id);
     if (known == nullptr || !core_.registry()[id].used) continue;
-    route::Router::Task task{known->backend, {}, known->is_ready};
+    route::Task task{known->backend, {}, known->is_ready};
     admission_.roles().assign(core_.registry()[id], known, task);
     const announce::BackendRole& role = core_.registry()[id].announcement->role;
     has_stand_ins_ = has_stand_ins_ || (task.role == route::Role::kStandIn && role.is_protected && !role.is_backup);
@@ -69,7 +69,7 @@ void VersionFollower::update_roles(std::int64_t unix_ms, std::set<std::string>& 
     task.declaration = known->declaration;
     task.former = known->former;
     task.permit = known->permit;
-    const route::Router::Grant before = *router_.verdict(id);
+    const route::Grant before = *router_.verdict(id);
     if (router_.set_task(unix_ms, id, std::move(task)) != before) news.push_back(id);
   }
   // A task may have left the options to one whose role has changed after its own.
@@ -78,9 +78,8 @@ void VersionFollower::update_roles(std::int64_t unix_ms, std::set<std::string>& 
   news.insert(news.end(), changed.begin(), changed.end());
 }
 
-bool VersionFollower::is_covered(const sidecar::Server& server) const {
-  const sidecar::TaskRecord* task = sidecar::task_of(server, core_.registry());
-  if (task == nullptr) task = sidecar::moved_task_of(server, core_.registry());
+bool VersionFollower::is_covered(const Server& server) const {
+  const TaskRecord* const task = present_or_moved_task(server, core_.registry());
   if (task == nullptr) return false;
   if (router_.admitted_task(task->index) != nullptr) return router_.protected_from(task->index).has_value();
   // A departure does not say whether the task was protected.
@@ -90,20 +89,17 @@ bool VersionFollower::is_covered(const sidecar::Server& server) const {
 bool VersionFollower::is_exposed(std::string_view backend, const HaproxyState& haproxy) const {
   if (haproxy.is_loading) return true;
   for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) {
-    const sidecar::HaproxyInstance& instance = core_.instance(proxy);
+    const HaproxyInstance& instance = core_.instance(proxy);
     if (!instance.has_read()) return true;
-    for (const sidecar::Server& server : instance.table().rows()) {
+    for (const Server& server : instance.table().rows()) {
       if (!server.used || server.backend != backend || server.adoption.is_foreign()) continue;
-      const auto is_open = [](const sidecar::Observed& shown) { return shown.present && !shown.in_maintenance(); };
-      const bool may_be_open = is_open(server.observed()) || is_open(server.last_known()) ||
-                               server.retry.is_in_doubt() || sidecar::wants_rotation(server.decision().goal);
-      if (may_be_open && !is_covered(server)) return true;
+      if (may_be_open(server) && !is_covered(server)) return true;
     }
   }
   // A HAProxy that starts reads the servers from the file, and gets the new map along with them.
   return std::any_of(haproxy.file_servers.begin(), haproxy.file_servers.end(), [&](const haproxy::FileServer& line) {
     if (line.pool != backend || !line.is_protected || line.is_disabled) return false;
-    const sidecar::Server* const server = core_.instance(0).table().find_server(backend, line.name.view());
+    const Server* const server = core_.instance(0).table().find_server(backend, line.name.view());
     return server == nullptr || !is_covered(*server);
   });
 }
@@ -113,4 +109,4 @@ bool VersionFollower::is_behind(std::string_view backend) const {
   return seen_.rules != core_.shares().changes() || switching_.contains(backend) || awaited_.contains(backend);
 }
 
-}  // namespace shoal::status
+}  // namespace shoal::sidecar

@@ -11,7 +11,7 @@
 #include "route/router.h"
 #include "sidecar/core.h"
 
-namespace shoal::status {
+namespace shoal::sidecar {
 
 class TaskRoles {
  public:
@@ -19,7 +19,7 @@ class TaskRoles {
   using RevisionOf = std::function<std::uint64_t(std::string_view backend)>;
 
   /// `core` must outlive this object.
-  explicit TaskRoles(const sidecar::Core& core) : core_(core) {}
+  explicit TaskRoles(const Core& core) : core_(core) {}
 
   /// The core forgets a rule that is cleared, so its revision has to come from elsewhere.
   void set_revisions(RevisionOf of_cleared_rule) { of_cleared_rule_ = std::move(of_cleared_rule); }
@@ -27,14 +27,14 @@ class TaskRoles {
   void survey();
 
   /// Sets the fields of `task` that depend on the rule. `before` is what the router has of the task, or null.
-  void assign(const sidecar::TaskRecord& record, const route::Router::Task* before, route::Router::Task& task) const;
+  void assign(const TaskRecord& record, const route::Task* before, route::Task& task) const;
   [[nodiscard]] route::Choice choice_of(std::string_view backend, const route::Choice::Versions& versions) const;
   [[nodiscard]] std::uint64_t revision_of(std::string_view backend) const;
 
  private:
-  [[nodiscard]] route::Role role_of(const sidecar::TaskRecord& record, const sidecar::BackendRule& rule) const;
+  [[nodiscard]] route::Role role_of(const TaskRecord& record, const BackendRule& rule) const;
 
-  const sidecar::Core& core_;
+  const Core& core_;
   RevisionOf of_cleared_rule_;
   std::set<std::string, std::less<>> served_;
   // In these backends, a chosen task is ready and meant to serve, although it may be failing its requests.
@@ -42,4 +42,4 @@ class TaskRoles {
   std::set<std::string, std::less<>> opening_;  // In these backends, such a task is about to enter rotation.
 };
 
-}  // namespace shoal::status
+}  // namespace shoal::sidecar

@@ -1,41 +1,40 @@
-#include "status/routes/task_roles.h"
+#include "sidecar/routes/task_roles.h"
 
 #include "base/words.h"
+#include "share/deployment_record.h"
 #include "sidecar/tasks/shared_failure.h"
 
-namespace shoal::status {
+namespace shoal::sidecar {
 namespace {
 
 /// Returns true if the task's server passes the test in any HAProxy.
-bool has_server_that(const sidecar::Core& core, const sidecar::TaskRecord& record,
-                     bool (*passes)(const sidecar::Server&)) {
+bool has_server_that(const Core& core, const TaskRecord& record, bool (*passes)(const Server&)) {
   for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
-    const sidecar::Server* const server = core.instance(proxy).find(record);
+    const Server* const server = core.instance(proxy).find(record);
     if (server != nullptr && passes(*server)) return true;
   }
   return false;
 }
 
-bool is_meant_to_serve(const sidecar::Server& server) {
-  const sidecar::Decision& decision = server.decision();
+bool is_meant_to_serve(const Server& server) {
+  const Decision& decision = server.decision();
   return decision.awaits_protection || (decision.weight > 0 && !decision.is_idle_backup);
 }
 
-bool serves_in_good_health(const sidecar::Server& server) {
-  return server.decision().rank == sidecar::Rank::kHealthy && server.decision().weight > 0 && server.was_in_rotation();
+bool serves_in_good_health(const Server& server) {
+  return server.decision().rank == Rank::kHealthy && server.decision().weight > 0 && server.was_in_rotation();
 }
 
-bool is_about_to_open(const sidecar::Server& server) { return is_meant_to_serve(server) && !server.was_in_rotation(); }
+bool is_about_to_open(const Server& server) { return is_meant_to_serve(server) && !server.was_in_rotation(); }
 
 /// Returns true if the server is known to be unable to take requests. A server that is merely not in rotation yet, as
 /// when its task has just changed its port, does not count.
-bool is_down_or_marked(const sidecar::Server& server) {
-  using sidecar::Rank;
-  const sidecar::Decision& decision = server.decision();
+bool is_down_or_marked(const Server& server) {
+  const Decision& decision = server.decision();
   // The server of a killed task refuses connections, and is taken out long before gossip reports the task as failed.
-  const bool is_dead = decision.rank == Rank::kOutside && decision.hold == sidecar::Hold::kReleased;
+  const bool is_dead = decision.rank == Rank::kOutside && decision.hold == Hold::kReleased;
   return is_dead || decision.rank == Rank::kSilent || decision.rank == Rank::kSuspectDown ||
-         decision.rank == Rank::kMissing || decision.mark != sidecar::Mark::kNone || server.has_failed_check();
+         decision.rank == Rank::kMissing || decision.mark != Mark::kNone || server.has_failed_check();
 }
 
 /// Returns the side whose route options apply. That is the side that gets the rest of the requests or, if the shares
@@ -57,20 +56,20 @@ void TaskRoles::survey() {
   opening_.clear();
   served_.clear();
   for (std::uint32_t id = 0; id < core_.registry().size(); ++id) {
-    const sidecar::TaskRecord& record = core_.registry()[id];
+    const TaskRecord& record = core_.registry()[id];
     if (!record.has_server() || record.announcement->role.is_backup) continue;
     const std::string_view backend = record.announcement->pool.view();
-    const sidecar::BackendRule* const rule = core_.shares().find(backend);
+    const BackendRule* const rule = core_.shares().find(backend);
     if (rule == nullptr || rule->rule.wanted(record.group.side) == 0 || served_.contains(backend)) continue;
     if (has_server_that(core_, record, &serves_in_good_health)) served_.emplace(backend);
-    const bool is_ready = sidecar::worker_state_of(core_.registry(), record) == sidecar::WorkerState::kReady;
+    const bool is_ready = worker_state_of(core_.registry(), record) == WorkerState::kReady;
     if (!is_ready || has_server_that(core_, record, &is_down_or_marked)) continue;
     occupied_.emplace(backend);
     if (record.is_withheld || has_server_that(core_, record, &is_about_to_open)) opening_.emplace(backend);
   }
 }
 
-route::Role TaskRoles::role_of(const sidecar::TaskRecord& record, const sidecar::BackendRule& rule) const {
+route::Role TaskRoles::role_of(const TaskRecord& record, const BackendRule& rule) const {
   const share::Side side = record.group.side;
   if (rule.rule.wanted(side) > 0) return route::Role::kChosen;
   // HAProxy turns to a backup by itself, so one that the rule does not name needs its protection at all times.
@@ -87,9 +86,8 @@ route::Role TaskRoles::role_of(const sidecar::TaskRecord& record, const sidecar:
   return rule.is_rolled_back(side) ? route::Role::kRolledBack : route::Role::kStandby;
 }
 
-void TaskRoles::assign(const sidecar::TaskRecord& record, const route::Router::Task* before,
-                       route::Router::Task& task) const {
-  const sidecar::BackendRule* const rule = core_.shares().find(task.backend);
+void TaskRoles::assign(const TaskRecord& record, const route::Task* before, route::Task& task) const {
+  const BackendRule* const rule = core_.shares().find(task.backend);
   if (core_.shares().is_awaited()) {
     const bool is_known = before != nullptr && before->backend == task.backend;
     task.role = is_known ? before->role : route::Role::kUndecided;
@@ -111,12 +109,12 @@ void TaskRoles::assign(const sidecar::TaskRecord& record, const route::Router::T
 }
 
 std::uint64_t TaskRoles::revision_of(std::string_view backend) const {
-  if (const sidecar::BackendRule* const rule = core_.shares().find(backend)) return rule->version;
+  if (const BackendRule* const rule = core_.shares().find(backend)) return rule->version;
   return of_cleared_rule_ ? of_cleared_rule_(backend) : 0;
 }
 
 route::Choice TaskRoles::choice_of(std::string_view backend, const route::Choice::Versions& versions) const {
-  const sidecar::BackendRule* const found = core_.shares().find(backend);
+  const BackendRule* const found = core_.shares().find(backend);
   route::Choice out{revision_of(backend), found != nullptr};
   if (found == nullptr) return out;
   const share::Rule& rule = found->rule;
@@ -126,8 +124,10 @@ route::Choice TaskRoles::choice_of(std::string_view backend, const route::Choice
     const share::Side side = rule.side_of([&](std::string_view name) { return name == tag ? value : ""; });
     if (!version.empty() && rule.wanted(side) > 0) out.chosen.insert(version);
   }
+  const share::DeploymentRecord deployment(found->census.memory().deployment);
   for (const share::Share& each : rule.shares) {
     const share::Side side = rule.position_of(each);
+    if (deployment.is_starting(each)) out.starting.insert(share::tag_text(each));
     if (rule.wanted(side) > 0 && side != main_side_of(rule)) out.canaries.insert(share::tag_text(each));
     if (found->is_rolled_back(side)) out.rolled_back.insert(share::tag_text(each));
   }
@@ -136,4 +136,4 @@ route::Choice TaskRoles::choice_of(std::string_view backend, const route::Choice
   return out;
 }
 
-}  // namespace shoal::status
+}  // namespace shoal::sidecar
