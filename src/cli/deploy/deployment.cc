@@ -500,7 +500,10 @@ DeployStep Deployment::stop_old() {
   } else if (!options_.keeps_old) {
     for (std::string& note : old_.choose(tasks_)) tell("note", std::move(note));
   }
-  const DeployMark mark = is_unjudged(snapshot_.shares, options_) ? DeployMark::kPassed : DeployMark::kNone;
+  // A first version has no probation, and is still starting. Its routes are conditional until it has passed.
+  const share::DeploymentRecord record(memory_of(snapshot_.shares).deployment);
+  const bool is_open = record.is_unjudged(options_.tag) || record.is_starting(options_.tag);
+  const DeployMark mark = is_open ? DeployMark::kPassed : DeployMark::kNone;
   if (old_.chosen().empty()) return mark == DeployMark::kNone ? after_stop() : DeployStep{.mark = mark};
   if (const std::string unreached = unreached_text(snapshot_.shares); !unreached.empty()) {
     return leave_unfinished("a HAProxy may still need the old tasks (" + unreached + ")");

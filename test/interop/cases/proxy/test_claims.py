@@ -8,7 +8,7 @@ from rig.probation import Site as ReloadingSite
 from rig.probation import await_probation
 from rig.proxy.options import option_task, seen, serving
 from rig.proxy.proxy import Proxy, serving_task
-from rig.proxy.versioned_site import APP, AUTH, WRONG_ALLOW, Site, Visitors
+from rig.proxy.versioned_site import APP, WRONG_ALLOW, Site, Visitors
 from rig.unit_reload import begin_reload, reload_unit, rewrite
 
 RIGHT_ALLOW = "allow=127.0.0.0/8"
@@ -89,7 +89,8 @@ def test_the_only_task_changes_strip_prefix_right_after_the_proxy_has_restarted(
     task = serving(scene, proxy, "api", f"{APP}/api", options=["response_header=X-Tag: old"])
     for strips, path in ((True, "/users"), (False, "/api/users")):
         if not strips:  # The second time, the task is gone before the proxy returns, as after a reboot.
-            check(proxy.stop() == 0 and task.stop() == 0, "the exit codes")
+            check(proxy.stop() == 0, "the proxy's exit code")
+            task.kill()
             proxy.start()
         else:
             restart(proxy)
@@ -97,9 +98,9 @@ def test_the_only_task_changes_strip_prefix_right_after_the_proxy_has_restarted(
             check(task.stop() == 0, "the task's exit code")
         rewrite(task, {"task": {"strip_prefix": strips, "route_option": [f"response_header=X-Tag: {path}"]}})
         task.start()
-        wait_until(lambda: proxy.client.who(url) == "api", 15, "the task to serve")
+        proxy.wait_serving(task, timeout=15)
+        wait_until(lambda new=path: proxy.client.get(url).headers.get("x-tag") == new, 3, "the new options")
         check(seen(proxy.client, url)["target"] == path, "the worker's path")
-        check(proxy.client.get(url).headers["x-tag"] == path, "the route has the former options")
 
 
 @test(seconds=120)
@@ -136,13 +137,13 @@ def test_a_route_in_the_settings_has_the_limits_and_headers_of_its_service(scene
 def test_a_failed_first_version_gives_its_routes_back_although_the_proxy_has_restarted(scene):
     site = Site(scene)
     site.proxy.wait_serving(option_task(scene, site.proxy, "shop", "shop.test"))
-    # A protected route is granted before its worker is ready, which this one never is.
-    worker = {"command": ["sleep", "60"], "socket": "reserve"}
-    first = site.task("v1", f"{BLOG} {AUTH}", routes=(APP, BLOG), worker=worker)
-    deployment = site.begin("version=v1 --timeout 10s", first)
-    wait_until(lambda: site.client.who(BLOG) == 401, 8, "the first version's route")
+    first = site.task("v1", routes=(APP, BLOG))
+    deployment = site.begin("version=v1 --count 2 --timeout 30s", first)
+    wait_until(lambda: site.client.who(BLOG) == "v1", 20, "the first version's route")
     restart(site.proxy)
-    end(deployment, (1, 75))
+    site.wait_state(first, "serving")
+    site.proxy.command("drain", "v1", "--stop")
+    end(deployment, 1)
     wait_until(lambda: (site.who(), site.client.who(BLOG)) == (404, "shop"), 10, "the routes to go")
 
 

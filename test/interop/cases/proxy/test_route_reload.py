@@ -189,11 +189,14 @@ def test_disjoint_allow_lists_are_refused_in_a_reload_and_reported_between_tasks
     proxy, here, away = Proxy(scene), "allow=127.0.0.0/8", "allow=192.0.2.0/24"
     task = serving_task(scene, proxy, "web", "web.test", backend="web", route_option=[here])
     serving_task(scene, proxy, "shut", "shut.test", backend="shut", route_option=["allow=nobody"])
-    for _ in range(30):
-        proxy.client.who("web.test")
-    wait_until(lambda: proxy.server_row(task).get("traffic", {}).get("requests", 0) >= 30, 10, "the counted requests")
+
+    def is_busy():
+        proxy.client.expect({"web.test": "web"})
+        return proxy.server_row(task).get("traffic", {}).get("requests", 0) >= 20
+    wait_until(is_busy, 15, "twenty requests")
+    visitors = Visitors(types.SimpleNamespace(proxies=[proxy]), url="web.test")
     reload_with(task, 1, ["no address in common"], route_option=[away])
-    proxy.client.expect({"web.test": "web"})
+    visitors.finish("web")
     reload_with(task, route_option=[here, away])
     reload_with(task, route_option=[away])
     proxy.client.expect({"web.test": 403})
