@@ -110,13 +110,19 @@ def test_doctor_finds_an_open_exact_route(scene):
 
 
 @test(seconds=120)
-def test_doctor_finds_a_narrower_route_that_loses_max_body(scene):
+def test_a_narrower_route_has_the_max_body_of_the_wider_one_unless_it_has_its_own(scene):
     proxy = with_lists(scene, routes=[f"{APP} web max_body=1K", f"{APP}/free web max_body=0", f"{APP}/set web"])
     serving(scene, proxy, "web", APP, f"{APP}/hook", f"{APP}/big", f"{APP}/any", f"{APP}/set", backend="web",
             options=[f"{APP}/big max_body=1G", f"{APP}/any max_body=0", f"{APP}/set max_body=0"])
     serving(scene, proxy, "other", f"{APP}/other")
-    finding, _ = doctor.wait_for(proxy, "^app.test/hook .*max_body of app.test")
-    check("more like it" not in finding["seen"], f"a route with its own max_body is counted: {finding}")
+
+    def upload(path):
+        connection = proxy.client.connect(APP)
+        connection.request("POST", path, b"x" * 2000, {"Host": APP})
+        return connection.getresponse().status
+    wanted = {"/hook": 413, "/free": 200, "/big": 200, "/any": 200, "/set": 200, "/other": 200}
+    got = {path: upload(path) for path in wanted}
+    check(got == wanted, f"the uploads have got {got}")
 
 
 @test(seconds=120)
