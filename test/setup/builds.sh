@@ -108,6 +108,7 @@ build_platform_tools() {
 }
 
 build_third_party() {
+  local name
   for name in oauth2 traefik socketio; do "$root/test/setup/tools" $name || return 1; done
 }
 
