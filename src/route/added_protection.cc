@@ -1,6 +1,7 @@
 #include "route/added_protection.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "route/claims.h"
 #include "route/inheritance.h"
 #include "route/option_values.h"
+#include "route/route_map.h"
 #include "route/same_pages.h"
 
 namespace shoal::route {
@@ -127,6 +129,25 @@ std::vector<ClaimedRoute> new_guards(const NumberedRoutes& before, const Declara
   return out;
 }
 
+/// The new worker may get requests under the present routes. If those strip another prefix than `wanted` does, its
+/// protected pages have other paths meanwhile. Returns each such path, with the route of `wanted` that protects it.
+std::map<std::string, std::string> displaced_pages(const Declaration& serving, const Declaration& wanted) {
+  const auto prefix_of = [](const ClaimedRoute& one) { return destination_of(one.route, {{}, one.options}); };
+  const Claims claims = claims_of(wanted);
+  std::map<std::string, std::string> out;
+  for (const ClaimedRoute& above : claims_of(serving).routes) {
+    for (const ClaimedRoute& guard : claims.routes) {
+      const std::vector<std::string> covering = routes_covering(guard.route);
+      if (std::find(covering.begin(), covering.end(), above.route) == covering.end()) continue;
+      if (!has_own_protection(guard, claims) || prefix_of(above) == prefix_of(guard)) continue;
+      const std::string host(host_of(guard.route));
+      const std::string page = guard.route.substr(host.size() + prefix_of(guard).size());
+      if (std::string path = host + prefix_of(above) + page; is_route(path)) out.emplace(std::move(path), guard.route);
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
 Declaration with_added_protection(const Declaration& serving, const Declaration& wanted) {
@@ -151,6 +172,11 @@ Declaration with_added_protection(const Declaration& serving, const Declaration&
       out.protect(
           route, option.name,
           stricter_value(option, before.protection_of(route, option.name), after.protection_of(route, option.name)));
+    }
+    for (const auto& [path, guard] : displaced_pages(serving, wanted)) {
+      if (before.numbers_above(path).empty()) continue;
+      const Values present = out.protection_of(path, option.name);
+      out.protect(path, option.name, stricter_value(option, present, after.protection_of(guard, option.name)));
     }
   }
   const Claims checked = claims_of(out.declaration());

@@ -83,7 +83,8 @@ void Demands::restore(const Saved& saved) {
 void Demands::on_heard(std::string_view backend) {
   const auto list = by_backend_.find(backend);
   if (list == by_backend_.end()) return;
-  for (Demand& demand : list->second) demand.is_restored = demand.is_restored && demand.declaration.is_protected();
+  for (Demand& demand : list->second)
+    demand.is_restored = demand.is_restored && demand.first_change == 0 && !demand.signature.empty();
 }
 
 void Demands::set_revoked(const RevokedTokens& revoked) {

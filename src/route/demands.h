@@ -67,8 +67,8 @@ class Demands {
   void release(const Saved& task, bool is_dismissed = false);
   /// Adds a demand that was saved before the proxy started.
   void restore(const Saved& saved);
-  /// Call this once no unknown task gets the backend's requests. A restored demand that protects nothing then ends as
-  /// any other does.
+  /// Call this once no unknown task gets the backend's requests. A restored demand then ends as any other does,
+  /// unless it is a protection whose task has not been heard from.
   void on_heard(std::string_view backend);
   /// Reduces the demands of revoked tokens to their protection, which ends as soon as a chosen task is ready.
   void set_revoked(const RevokedTokens& revoked);
@@ -111,7 +111,7 @@ class Demands {
     std::string signature{};
     std::size_t tasks = 0;  // This counts only the chosen tasks.
     std::size_t stand_ins = 0;
-    std::uint64_t first_change = 0;
+    std::uint64_t first_change = 0;  // This is 0 until the demand has had a task.
     bool is_restored = false;
     bool is_dismissed = false;
     bool is_ending = false;

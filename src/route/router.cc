@@ -200,6 +200,7 @@ void Router::count(const Task& task, int step) {
   if (!may_serve(task.role)) return;
   if (step < 0) return facts_.demands.release(demand_of(task));
   if (facts_.demands.add(demand_of(task), changes() + 1)) ++other_changes_;
+  if (facts_.knowledge.has_heard(task.backend)) facts_.demands.on_heard(task.backend);
 }
 
 void Router::carry_demand_over(const Task& before, const Task& task) {

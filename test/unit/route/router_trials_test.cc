@@ -147,7 +147,8 @@ TEST_CASE("An added protection brings none of the other changes along, and lifts
   };
   const Declaration api{"a.com/api", Options(true, "1.timeout=5s")};
   CHECK(added(api, declared("b.com a.com/api/admin", "2.auth=staff sticky=true")) ==
-        "a.com/api a.com/api/admin | strip 1.timeout=5s 2.auth=staff 2.timeout=5s");
+        "a.com/api a.com/api/admin a.com/api/api/admin | strip 1.timeout=5s 2.auth=staff 2.timeout=5s "
+        "3.auth=staff 3.timeout=5s");
   CHECK(added(api, declared("b.com", "1.auth=staff")) == "a.com/api | strip 1.timeout=5s");
   CHECK(added(declared("a.com"), declared("b.com", "auth=staff")) == "a.com | auth=staff");
   CHECK(added(declared("a.com"), declared("a.com a.com/up", "auth=staff 2.auth=off")) ==
@@ -166,6 +167,9 @@ TEST_CASE("An added protection brings none of the other changes along, and lifts
   CHECK(added(declared("*.a.com"), declared("x.a.com", "1.auth=a")) == "*.a.com x.a.com | 2.auth=a");
   CHECK(added(declared("a.com"), declared("a.com b.com/admin c.com", "2.auth=a")) == "a.com b.com/admin | 2.auth=a");
   CHECK(added(declared("a.com"), declared("a.com b.com/admin", "1.auth=off 2.auth=a")) == "a.com | ");
+  // The new worker's protected page has another path while the present routes strip another prefix.
+  CHECK(added(declared("a.com"), {"a.com/api a.com/api/admin", Options(true, "2.auth=a")}) ==
+        "a.com a.com/api/admin a.com/admin | 2.auth=a 3.auth=a");
   const Declaration full = declared("a.com " + std::string(230, 'b') + ".com " + std::string(230, 'c') + ".com");
   const Declaration wanted = declared("a.com a.com/admin", "2.auth=a");
   CHECK(with_added_protection(full, wanted) == wanted);

@@ -66,6 +66,9 @@ def mend_a_wrong_allow(scene, is_busy):
     rewrite(task, {"task": {"route_option": [WRONG_ALLOW]}})
     reload_unit(task, 75 if is_busy else 0)
     proxy.client.expect({APP: 403})
+    if not is_busy:
+        restart(proxy)
+        wait_until(lambda: proxy.routes()[APP]["tasks"] == 1, 10, "the proxy to hear from the task")
     rewrite(task, {"task": {"route_option": [RIGHT_ALLOW]}})
     reload_unit(task)
     proxy.client.expect({APP: "web"})

@@ -1,5 +1,6 @@
 """Tests that a task's reload changes its routes and their options, with no failed and no unprotected request."""
 import contextlib
+import json
 import os
 import pathlib
 import signal
@@ -165,6 +166,23 @@ def test_a_reload_protects_a_route_before_the_worker_that_relies_on_it_starts(sc
             seen.add(site.proxy.client.who("web.test"))
         end(reload)
         check(seen <= {f"{renewal} v1", 401} and 401 in seen, f"a client without a password has seen {seen}")
+
+
+@test(seconds=90)
+def test_a_reload_protects_the_new_workers_page_under_the_former_stripping(scene):
+    scene.has_probation = True
+    proxy, admin = Proxy(scene, more=WITH_STAFF), "web.test/api/admin"
+    task = proxy.wait_serving(option_task(scene, proxy, "web", "web.test/api", strip_prefix=True, more=PROBATION))
+    old = serving_pid(task)
+    rewrite(task, {"task": {"route": ["web.test/api", admin], "route_option": [f"{admin} auth=staff"],
+                            "strip_prefix": False}})
+    reload = begin_reload(task)
+    wait_until(lambda: proxy.client.who(admin) == 401, 10, "the protection")
+    while reload.poll() is None:
+        answer = proxy.client.get("web.test/api/api/admin")
+        check(not answer.worker or json.loads(answer.body)["target"] != "/api/admin", "the protected page is open")
+    end(reload)
+    check(serving_pid(task) != old and set(proxy.routes()) == {"web.test/api", admin}, f"{list(proxy.routes())}")
 
 
 @test(seconds=90)
