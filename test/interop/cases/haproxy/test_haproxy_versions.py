@@ -1,5 +1,6 @@
 """Tests the installed HAProxy against each row of the version table in docs/reference/haproxy-versions.md."""
 import contextlib
+import contextlib
 import os
 import pathlib
 import re
@@ -78,13 +79,18 @@ class QuestionedHAProxy:
 
     def session_with_the_worker(self):
         haproxy = ReloadedHAProxy(self.scene, "reload on the master CLI", name="with-master").start()
-        with socket.socket(socket.AF_UNIX) as s:
-            s.settimeout(5)
-            wait_until(lambda: s.connect_ex(haproxy.master_socket) == 0, 5, "the master's socket")
-            s.sendall(b"prompt\n")
-            check(s.recv(100) == b"master> ", "the master greets otherwise")
-            s.sendall(b"@@1\n")
-            return "yes" if s.recv(1000) == b"\n> " else "no"
+
+        def ask():
+            # Before 3.1, the master executes itself again after its start, which ends its first connections.
+            with contextlib.suppress(ConnectionError, FileNotFoundError), socket.socket(socket.AF_UNIX) as s:
+                s.settimeout(5)
+                s.connect(haproxy.master_socket)
+                s.sendall(b"prompt\n")
+                if s.recv(100) == b"master> ":
+                    s.sendall(b"@@1\n")
+                    return "yes" if s.recv(1000) == b"\n> " else "no"
+            return None
+        return wait_until(ask, 10, "the master's prompt")
 
     def default_balance(self):
         head, row = self.haproxy.tell("show stat plain 2 -1").splitlines()

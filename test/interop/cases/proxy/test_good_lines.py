@@ -1,4 +1,5 @@
 """Tests the proxy with proxy.lines that need something from the host which is missing, at first or later on."""
+import contextlib
 import json
 import os
 import pathlib
@@ -34,11 +35,19 @@ def check_falls_back(site, lines, reason, is_lossless=True):
     doctor.wait_for(site.proxy, f"{NOT_IN_EFFECT}.*{reason}")
 
 
+def taken_port(port):
+    """Listens on the port. The threads of a HAProxy that has just been killed may hold it for a moment."""
+    def listen():
+        with contextlib.suppress(OSError):
+            return socket.create_server(("127.0.0.1", port))
+    return wait_until(listen, 10, "the port to be free")
+
+
 @test(seconds=240)
 def test_lines_with_a_taken_port_disturb_no_client_and_wait_for_the_port(scene):
     site, port = Site(scene), free_port()
     lines = {"sections": exporter(f"127.0.0.1:{port}")}
-    with socket.create_server(("127.0.0.1", port)):
+    with taken_port(port):
         check_falls_back(site, lines, f"127.0.0.1:{port} of `frontend metrics` is in use")
         code, out, errors = said("config", "check", "-c", site.proxy.config)
         check(code == 0 and f"{port} of `frontend metrics` is in use" in out + errors, f"{code}: {out}{errors}")
@@ -64,7 +73,7 @@ def test_a_taken_port_of_the_good_lines_is_out_of_service_unless_requests_could_
         else:
             site.proxy.signal(signal.SIGSTOP)
             site.crash()
-        with socket.create_server(("127.0.0.1", port)):
+        with taken_port(port):
             site.proxy.start() if is_boot else site.proxy.signal(signal.SIGCONT)
             check(site.lines_in_force() == "good", "the lines are lost")
             doctor.wait_for(site.proxy, f"out of service.*{port} of `frontend metrics` is in use")
@@ -75,7 +84,7 @@ def test_a_taken_port_of_the_good_lines_is_out_of_service_unless_requests_could_
     site.write_lines({"sections": exporter(f"127.0.0.1:{port}") + f"\nbackend inner\nserver own 127.0.0.1:{port}"})
     site.reload()
     site.proxy.kill()
-    with socket.create_server(("127.0.0.1", port)):
+    with taken_port(port):
         site.check_no_start(69, f"{port} of `frontend metrics` is in use")
 
 
