@@ -1,9 +1,10 @@
 """Tests failures of etcd under load. An outage must not remove a working server from HAProxy, and a new server must get
 requests once etcd recovers."""
+import contextlib
 import socket
 import threading
 
-from rig import check, etcd, hold_true, own_network, test, wait_until
+from rig import Failure, check, etcd, hold_true, own_network, test, wait_until
 from rig.clients import Load
 
 # These options are for the test with 10,000 servers, where frequent health checks would use a whole CPU core.
@@ -147,8 +148,11 @@ def test_a_lease_expires(scene):
     wait_until(lambda: all(s.port != dead.port for s in stage.haproxy.servers()), 40, "its server is deleted")
     stage.load.result()
     stage.load = Load(stage.haproxy.http_port, seconds=60, **GENTLE)
-    for lease in stage.cluster.leases():
-        stage.cluster.revoke(lease)
+    leases = stage.cluster.leases()
+    for lease in leases:
+        with contextlib.suppress(Failure):  # A lease of 3 s may have expired by itself meanwhile.
+            stage.cluster.revoke(lease)
+    check(not set(leases) & set(stage.cluster.leases()), "a lease is left")
     hold_true(lambda: len(etcd.served_ports(stage.haproxy)) >= 2, 5, "two of three are served when no key was left")
     stage.one_more()
     stage.check_no_failure("all keys gone at once")

@@ -38,6 +38,9 @@ class Visitor:
 def started(scene):
     proxy = Proxy(scene, https=True, more={"proxy": {"ca": "local"}})
     serving_task(scene, proxy, "web", HOST)
+    # HAProxy 3.4 ends the sessions of a certificate that was added at runtime when it first loads that from its file.
+    Visitor(proxy, ssl.TLSVersion.TLSv1_3)
+    reload(proxy)
     visitors = [Visitor(proxy, version) for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)]
     return proxy, pathlib.Path(proxy.dir, "ticket.keys"), lambda: [visitor.visit()[1] for visitor in visitors]
 
@@ -53,7 +56,8 @@ def test_tls_sessions_are_resumed_after_a_reload_and_a_boot(scene):
     proxy, keys, resumed = started(scene)
     check(keys.stat().st_mode & 0o077 == 0, "others can read the keys")
     reload(proxy)
-    check(resumed() == [True, True], "the reload has made the tickets invalid")
+    after = resumed()
+    check(after == [True, True], f"the reload has made the tickets invalid: TLS 1.2 and 1.3 resume {after}")
     proxy.kill()
     proxy.start()
     check(resumed() == [True, True], "the start has made the tickets invalid")
