@@ -294,9 +294,14 @@ def cut_the_power(site):
 
 
 def leave_a_crash_loop(site):
-    """Starts the service on a broken release, as a boot after an interrupted release would, and recovers from that."""
+    """Starts the service on a broken release, as a boot after an interrupted release would, and recovers from that.
+    A release that the task has rejected does not start at all."""
     machine = site.machine
-    machine.run("ln -sfn releases/4 /srv/web/current && systemctl restart shoal-task@web", fails=True)
+    machine.run("ln -sfn releases/4 /srv/web/current && systemctl restart shoal-task@web")
+    site.wait_for(HOST)
+    check(site.page()["version"] == site.version, "a rejected release has started")
+    machine.run("cp -a /srv/web/releases/4 /srv/web/releases/untried")
+    machine.run("ln -sfn releases/untried /srv/web/current && systemctl restart shoal-task@web", fails=True)
     wait_until(lambda: machine.says("systemctl show --property SubState --value shoal-task@web") == "start", 20,
                "the next attempt")
     machine.run(f"/usr/local/bin/web-release {site.serving}")
