@@ -1,6 +1,5 @@
 """Tests the installed HAProxy against each row of the version table in docs/reference/haproxy-versions.md."""
 import contextlib
-import contextlib
 import os
 import pathlib
 import re
