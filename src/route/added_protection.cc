@@ -142,7 +142,8 @@ std::map<std::string, std::string> displaced_pages(const Declaration& serving, c
       if (!has_own_protection(guard, claims) || prefix_of(above) == prefix_of(guard)) continue;
       const std::string host(host_of(guard.route));
       const std::string page = guard.route.substr(host.size() + prefix_of(guard).size());
-      if (std::string path = host + prefix_of(above) + page; is_route(path)) out.emplace(std::move(path), guard.route);
+      const std::string path = std::string(host).append(prefix_of(above)).append(page);
+      if (is_route(path)) out.emplace(path, guard.route);
     }
   }
   return out;
