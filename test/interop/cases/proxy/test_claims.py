@@ -145,6 +145,7 @@ def test_a_failed_first_version_gives_its_routes_back_although_the_proxy_has_res
     wait_until(lambda: site.client.who(BLOG) == "v1", 20, "the first version's route")
     restart(site.proxy)
     site.wait_state(first, "serving")
+    site.proxy.wait_status("v1", "alive", 30)  # The state file brings the server back before gossip finds its task.
     site.proxy.command("drain", "v1", "--stop")
     end(deployment, 1)
     wait_until(lambda: (site.who(), site.client.who(BLOG)) == (404, "shop"), 10, "the routes to go")
