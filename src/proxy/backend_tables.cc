@@ -176,7 +176,7 @@ void BackendTables::find_empty_backends(std::span<const haproxy::FileServer> ser
   for (const std::string& backend : backends_named_in(loaded_)) {
     const auto is_its = [&backend](const haproxy::FileServer& server) { return server.pool.view() == backend; };
     // find_unused() reports a backend that has a table.
-    if (is_routed(backend) || loaded_.contains(std::string(kOneBackend) + backend) ||
+    if (router_.facts().is_routed(backend) || loaded_.contains(std::string(kOneBackend) + backend) ||
         backend == config_.haproxy.backend || std::any_of(servers.begin(), servers.end(), is_its)) {
       continue;
     }
@@ -184,12 +184,6 @@ void BackendTables::find_empty_backends(std::span<const haproxy::FileServer> ser
                    "requests that the lines send there get 503", "start its tasks, or correct the name",
                    admin::kWarning, backend});
   }
-}
-
-bool BackendTables::is_routed(const std::string& backend) const {
-  const auto& fixed = router_.rules().fixed;
-  const auto leads_there = [&backend](const auto& route) { return route.second.backend == backend; };
-  return router_.table().is_owner(backend) || std::any_of(fixed.begin(), fixed.end(), leads_there);
 }
 
 void BackendTables::find_bypasses(std::vector<admin::Finding>& out) const {
@@ -220,7 +214,7 @@ void BackendTables::find_unused(std::vector<admin::Finding>& out) const {
       out.push_back(table_finding(backend, "its lines are unused: proxy.lines.sections has that backend",
                                   "move the lines into that section", admin::kError));
     }
-    if (is_routed(backend) || own.contains(backend) || is_chosen_by_lines(lines, backend)) continue;
+    if (router_.facts().is_routed(backend) || own.contains(backend) || is_chosen_by_lines(lines, backend)) continue;
     if (!unrouted) unrouted.emplace(router_);
     out.push_back(unrouted->describe(backend, keys));
   }

@@ -38,7 +38,6 @@ class BackendTables {
   void find_empty_backends(std::span<const haproxy::FileServer> servers, std::vector<admin::Finding>& out) const;
 
  private:
-  [[nodiscard]] bool is_routed(const std::string& backend) const;
   void find_unused(std::vector<admin::Finding>& out) const;
   /// Finds routes such as admin.example.com/api, whose backend lacks the password that admin.example.com has.
   void find_bypasses(std::vector<admin::Finding>& out) const;

@@ -167,6 +167,7 @@ Declaration with_added_protection(const Declaration& serving, const Declaration&
            std::pair(path_of(other).size(), !other.starts_with('*'));
   });
   routes.emplace(routes.begin());  // The empty route stands for the options that all routes share.
+  const std::map<std::string, std::string> displaced = displaced_pages(serving, wanted);
   for (const OptionSpec& option : option_table()) {
     if (!option.protects || option.stricter == nullptr) continue;
     for (const std::string& route : routes) {
@@ -174,7 +175,7 @@ Declaration with_added_protection(const Declaration& serving, const Declaration&
           route, option.name,
           stricter_value(option, before.protection_of(route, option.name), after.protection_of(route, option.name)));
     }
-    for (const auto& [path, guard] : displaced_pages(serving, wanted)) {
+    for (const auto& [path, guard] : displaced) {
       if (before.numbers_above(path).empty()) continue;
       const Values present = out.protection_of(path, option.name);
       out.protect(path, option.name, stricter_value(option, present, after.protection_of(guard, option.name)));

@@ -13,7 +13,8 @@ Ruling accepted(Entry entry, Origin origin = {}) {
   return {Fate::kAccepted, std::move(entry)};
 }
 
-/// With its earlier since_ms, the older claim is no competing one, so the other proxies do not defend theirs.
+/// Voids the entry's claim in favour of the one before. That claim keeps its old since_ms, because the other proxies
+/// would take a later time for a competing claim, and restore the void one.
 Ruling uncovered(const Entry& entry) { return {Fate::kVoid, {entry.origin.former, entry.origin.former_since_ms}}; }
 
 const Claimant* serving_claimant(const Facts& facts, const std::string& route, const Entry& entry) {
@@ -37,12 +38,12 @@ Ruling ruling_on_reload(const Facts& facts, const Replacements& replaced, const 
   const auto serves = [](const Claimant& one) { return one.task.is_ready && may_serve(one.task.role); };
   if (facts.find_task(backend, serves) == nullptr) return {};
   if (entry.origin.trial == Trial::kAdded) return uncovered(entry);
-  // A protection that is about to end would hide what depends on the route's own.
+  // Wait while another protection is about to end, because it hides which routes rely on this route's protection.
   if (is_protected && facts.demands.has_passing_protection(backend)) return {};
-  // The route was there before the reload, so only an operator may pass its requests to another service, or open
-  // others.
+  // The route was there before the reload. If its removal would pass its requests to another service, or would open
+  // another route, it stays until an operator removes it.
   const bool would_pass = !wider.empty() && facts.backend_of(wider) != backend;
-  if (would_pass || facts.task_lacking_lines_of(route) != nullptr || !heir_of(facts, replaced, route, {}).empty())
+  if (would_pass || facts.task_lacking_lines_of(route) != nullptr || !heir_in_use(facts, replaced, route).empty())
     return accepted(entry, of_version);
   return {Fate::kVoid};
 }
@@ -94,8 +95,15 @@ bool is_guard(const Facts& facts, const std::string& route, const Entry& older, 
   const std::string& backend = entry.target.backend;
   const bool can_reach_worker = facts.services.contains(backend) || facts.fixed_backends.contains(backend);
   if (older.is_removed() && can_reach_worker && facts.demands.guards(backend, route)) return true;
-  // Without a claim that was never accepted, its backend and the older routes only return to what they were.
-  return !heir_of(facts, replaced, route, older, std::max(entry.since_ms, entry.origin.revision)).empty();
+  // If the claim goes, its own backend and the older routes only return to the protection that they had before it. So
+  // it stays only for another backend's route that is newer, or is in the settings.
+  for (const auto& [heir, target] : heirs_of(facts, replaced, route, older)) {
+    const Entry* const claim = facts.table.find(heir);
+    const bool is_newer =
+        claim != nullptr && !claim->is_removed() && claim->since_ms >= std::max(entry.since_ms, entry.origin.revision);
+    if (target.backend != backend && (is_newer || facts.rules.fixed.contains(heir))) return true;
+  }
+  return false;
 }
 
 bool is_first_version(const Facts& facts, const Task& task) {

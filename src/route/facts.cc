@@ -45,7 +45,8 @@ const Options* Facts::valid_claim_of(std::string_view route, std::string_view ba
 }
 
 const Task* Facts::task_lacking_lines_of(std::string_view route) const {
-  for (const auto& [id, claimant] : tasks) {
+  for (const TaskId id : unsettled) {
+    const Claimant& claimant = tasks.find(id)->second;
     const std::vector<std::string>& guarded = claimant.verdict.guarded;
     if (std::find(guarded.begin(), guarded.end(), route) != guarded.end()) return &claimant.task;
   }

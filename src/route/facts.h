@@ -130,6 +130,8 @@ struct Facts {
   Demands demands;
   RevokedTokens revoked;
   std::map<TaskId, Claimant> tasks;
+  // These tasks have a claim that is refused, undecided or deferred, or options that do not apply yet.
+  std::set<TaskId> unsettled;
   // The key of the remaining maps is a backend.
   std::map<std::string, Service, std::less<>> services;  // This has only the backends that have tasks.
   std::map<std::string, Choice, std::less<>> choices;    // This has only the backends with a conditional claim.

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "route/protection.h"
+#include "route/rows.h"
 #include "route/variant_order.h"
 
 namespace shoal::route {
@@ -43,13 +44,12 @@ std::string variant_hiding(const Facts& facts, const std::string& route, const s
     if (target.backend != backend && narrows_variant(route, other)) return other;
   }
   for (const char* const mark : {"[", "/["}) {
-    const std::string start = std::string(without_conditions(route)) + mark;
-    for (auto row = facts.table.rows().lower_bound(start);
-         row != facts.table.rows().end() && row->first.starts_with(start); ++row) {
-      const Entry& entry = row->second.entry;
+    for (const auto& [other, row] :
+         rows_starting_with(facts.table.rows(), std::string(without_conditions(route)) + mark)) {
+      const Entry& entry = row.entry;
       const bool is_elder = !is_held || !entry.target.sponsor.is_unnamed || entry.since_ms < own->since_ms;
       if (entry.is_removed() || entry.target.backend == backend || !is_elder) continue;
-      if (narrows_variant(route, row->first)) return row->first;
+      if (narrows_variant(route, other)) return other;
     }
   }
   return {};
@@ -60,11 +60,8 @@ std::vector<const Target*> header_routes_beside(const Facts& facts, const std::s
   std::vector<const Target*> out;
   const std::string_view plain = without_headers(route);
   if (plain.size() == route.size()) return out;
-  const std::string start = std::string(plain) + "[";
-  for (auto row = facts.table.rows().lower_bound(start);
-       row != facts.table.rows().end() && row->first.starts_with(start); ++row) {
-    const Entry& entry = row->second.entry;
-    if (!entry.is_removed() && without_headers(row->first) == plain) out.push_back(&entry.target);
+  for (const auto& [other, row] : rows_starting_with(facts.table.rows(), std::string(plain) + "[")) {
+    if (!row.entry.is_removed() && without_headers(other) == plain) out.push_back(&row.entry.target);
   }
   return out;
 }
@@ -217,7 +214,7 @@ bool defers(const Facts& facts, const Claimant& claimant, bool is_essential, boo
   const Role role = claimant.task.role;
   if (role == Role::kUndecided) return true;
   // A backend without any route does not exist in HAProxy, so its tasks could not even stand by.
-  if (role == Role::kChosen || role == Role::kSuccessor || !is_routed) return false;
+  if (sets_options(role) || !is_routed) return false;
   return !is_essential || !facts.may_get_requests(claimant);
 }
 

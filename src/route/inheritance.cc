@@ -10,25 +10,13 @@
 #include <vector>
 
 #include "route/protection.h"
+#include "route/rows.h"
 #include "route/variant_order.h"
 
 namespace shoal::route {
 namespace {
 
 using RouteRef = const Routes::value_type*;
-
-/// Returns the routes without headers that match all requests of `route`, best match first. They need not exist.
-std::vector<std::string> places_covering(std::string_view route) {
-  std::vector<std::string> out;
-  for (const std::string& host : hosts_covering(host_of(route))) {
-    if (is_exact(route)) out.push_back(host + std::string(path_with_mark(route)));
-    for (std::string_view path = path_of(route); !path.empty(); path = path.substr(0, path.rfind('/'))) {
-      out.push_back(host + std::string(path));
-    }
-    out.push_back(host);
-  }
-  return out;
-}
 
 /// Returns the routes that differ from `place` at most in their headers, those with the most headers first.
 std::vector<RouteRef> routes_at(const Routes& routes, const std::string& place) {
@@ -248,17 +236,10 @@ void inherit_protection(const Routes& fixed, const DemandIndexes& demands, const
   Inheritance(fixed, demands, stated, routes).apply(backends);
 }
 
-bool needs_only(const std::vector<std::string>& headers, std::string_view route) {
-  const std::vector<std::string> needed = headers_of(route);
-  return std::all_of(needed.begin(), needed.end(), [&headers](const std::string& header) {
-    return std::find(headers.begin(), headers.end(), header) != headers.end();
-  });
-}
-
 RouteRefs backend_routes_covering(const Routes& routes, std::string_view route, std::string_view backend) {
   const std::vector<std::string> headers = headers_of(route);
   RouteRefs out;
-  for (const std::string& place : places_covering(route)) {
+  for (const std::string& place : routes_covering(route)) {
     for (const RouteRef row : routes_at(routes, place)) {
       const bool is_served = row->second.backend == backend && !row->second.options.is_on(kRedirectTo);
       if (is_served && needs_only(headers, row->first)) out.push_back(row);
@@ -276,7 +257,7 @@ Options only_option(std::string_view name, const Options& options) {
 RouteRefs routes_taking(const Routes& routes, std::string_view place) {
   RouteRefs out;
   std::set<std::string_view> conditions;
-  for (const std::string& wider : places_covering(place)) {
+  for (const std::string& wider : routes_covering(place)) {
     if (host_of(wider) != host_of(place)) break;
     for (const RouteRef row : routes_at(routes, wider)) {
       if (conditions.insert(header_conditions(row->first)).second) out.push_back(row);
@@ -318,7 +299,7 @@ const Routes::value_type* demanding_setting(const Routes& fixed, std::string_vie
 }
 
 const Routes::value_type* serving_route(const Routes& routes, std::string_view route) {
-  for (const std::string& place : places_covering(route)) {
+  for (const std::string& place : routes_covering(route)) {
     if (const auto found = routes.find(place); found != routes.end()) return &*found;
   }
   return nullptr;
@@ -330,9 +311,8 @@ std::vector<std::string> paths_taken_from_wildcards(const Routes& wildcards, con
   if (without_conditions(route) != route) return out;
   for (const std::string& wider : hosts_covering(host_of(route))) {
     if (wider == host_of(route)) continue;
-    const std::string start = wider + std::string(path_of(route)) + "/";
-    for (auto row = wildcards.lower_bound(start); row != wildcards.end() && row->first.starts_with(start); ++row) {
-      std::string place = std::string(host_of(route)).append(path_with_mark(row->first));
+    for (const auto& row : rows_starting_with(wildcards, wider + std::string(path_of(route)) + "/")) {
+      std::string place = std::string(host_of(route)).append(path_with_mark(row.first));
       const RouteRef taker = serving_route(routes, place);
       if (taker != nullptr && taker->first == route) out.push_back(std::move(place));
     }
@@ -342,12 +322,9 @@ std::vector<std::string> paths_taken_from_wildcards(const Routes& wildcards, con
 
 const Routes::value_type* narrowed_route(const Routes& routes, std::string_view route) {
   if (header_conditions(route).empty()) return nullptr;
-  for (const std::string& place : places_covering(route)) {
-    // A route on a named host does not narrow the default route, which belongs to another service.
-    if (place == kAnyHost && host_of(route) != kAnyHost) break;
-    if (const auto wider = routes.find(place); wider != routes.end()) return &*wider;
-  }
-  return nullptr;
+  const RouteRef wider = serving_route(routes, route);
+  // A route on a named host does not narrow the default route, which belongs to another service.
+  return wider != nullptr && wider->first == kAnyHost && host_of(route) != kAnyHost ? nullptr : wider;
 }
 
 }  // namespace shoal::route

@@ -28,8 +28,6 @@ namespace shoal::route {
 /// Tightens the options of `routes`, in which "off" is still a value, and adds the copies. `routes` begin as a copy of
 /// `stated`. `fixed` are the routes as the settings have them.
 void inherit_protection(const Routes& fixed, const DemandIndexes& demands, const Routes& stated, Routes& routes);
-/// Returns true if a request with these headers meets the route's conditions on headers.
-[[nodiscard]] bool needs_only(const std::vector<std::string>& headers, std::string_view route);
 /// Returns the backend's routes that match all requests of `route`, best match first. That route need not exist.
 [[nodiscard]] RouteRefs backend_routes_covering(const Routes& routes, std::string_view route, std::string_view backend);
 [[nodiscard]] Options only_option(std::string_view name, const Options& options);

@@ -14,18 +14,13 @@ constexpr std::size_t kRoutesShownMax = 4;  // This limit applies to each group 
 
 using RouteSet = std::set<std::string>;
 
-RouteSet valid_routes(std::string_view declared) {
+/// Returns the routes that the declaration names, and those that it redirects to them.
+RouteSet routes_of(const Declaration& declaration) {
   RouteSet out;
-  for (std::string_view word; !(word = take_word(declared)).empty();) {
+  for (std::string_view rest = declaration.routes, word; !(word = take_word(rest)).empty();) {
     std::string route;
     if (parse_route(word, route).empty()) out.insert(std::move(route));
   }
-  return out;
-}
-
-/// Returns the routes that the declaration names, and those that it redirects to them.
-RouteSet routes_of(const Declaration& declaration) {
-  RouteSet out = valid_routes(declaration.routes);
   for (const auto& [route, options] : claims_of(declaration).routes) {
     if (options.is_on(kRedirectTo)) out.insert(route.substr(0, route.find('[')));
   }

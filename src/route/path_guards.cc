@@ -64,14 +64,12 @@ void PathGuards::Neighbourhood::add(const Neighbourhood& other) {
 
 PathGuards::PathGuards(const Routes& routes) : routes_(routes) {
   std::map<std::string_view, Neighbourhood> own;
-  bool has_protection = false;
   for (const auto& [route, target] : routes) {
     const std::string id = protection_id(target.options);
-    has_protection = has_protection || !id.empty();
     own[host_of(route)].add({id, false, !id.empty() && is_odd_route(route)});
     if (!id.empty()) by_backend_[target.backend].add({id});
   }
-  if (!has_protection) return;
+  if (by_backend_.empty()) return;
   for (const auto& [host, unused] : own) {
     // A request for this host may also take the routes of a wildcard, unless a route of the host covers all paths.
     std::vector<std::string_view> competing;

@@ -25,7 +25,7 @@ Objection objection_to_removal(const Facts& facts, std::string_view route) {
     return needed("is wanted by the backend `" + task->backend +
                   "`, which lacks its lines; give it those lines, or stop its tasks first");
   }
-  if (const std::string heir = heir_of(facts, {}, route, {}); !heir.empty()) {
+  if (const std::string heir = heir_in_use(facts, {}, std::string(route)); !heir.empty()) {
     return needed("protects " + heir + "; first give that route its own auth or allow, which may be off");
   }
   if (facts.knows_tasks_of(*entry)) return {};
@@ -103,7 +103,8 @@ bool is_left_over(const Facts& facts, std::string_view route) {
 
 std::set<std::string> deferred_routes(const Facts& facts) {
   std::set<std::string> out;
-  for (const auto& [id, claimant] : facts.tasks) {
+  for (const TaskId id : facts.unsettled) {
+    const Claimant& claimant = facts.tasks.find(id)->second;
     if (!claimant.task.is_ready || claimant.task.role == Role::kRolledBack) continue;
     out.insert(claimant.verdict.deferred.begin(), claimant.verdict.deferred.end());
   }

@@ -170,8 +170,7 @@ Routes resolve(const Facts& facts) {
   return Resolver(facts, replaced).resolve(true);
 }
 
-std::string heir_of(const Facts& facts, const Replacements& replaced, std::string_view route, const Entry& instead,
-                    std::int64_t since_ms) {
+Routes heirs_of(const Facts& facts, const Replacements& replaced, const std::string& route, const Entry& instead) {
   const Entry& entry = *facts.table.find(route);
   if (!entry.target.options.is_protected()) return {};
   // A task whose reload has given up a protected route has declared that its other routes do not need that protection.
@@ -179,18 +178,20 @@ std::string heir_of(const Facts& facts, const Replacements& replaced, std::strin
   Replacements changed = replaced;
   changed.emplace(route, instead);
   const Routes before = Resolver(facts, replaced).resolve(protects_same_pages);
-  for (const auto& [other, target] : Resolver(facts, changed).resolve(protects_same_pages)) {
-    const auto was = before.find(other);
-    const auto is_lost = [&, &now = target.options](std::string_view option) {
-      return was->second.options.is_on(option) && !now.is_on(option);
+  Routes heirs = Resolver(facts, changed).resolve(protects_same_pages);
+  std::erase_if(heirs, [&](const Routes::value_type& row) {
+    const auto was = before.find(row.first);
+    const auto is_lost = [&](std::string_view option) {
+      return was->second.options.is_on(option) && !row.second.options.is_on(option);
     };
-    if (other == route || was == before.end() || !(is_lost(kAuth) || is_lost(kAllow))) continue;
-    const Entry* const claim = facts.table.find(other);
-    const bool is_later = claim != nullptr && !claim->is_removed() && claim->since_ms >= since_ms;
-    const bool is_fixed = facts.rules.fixed.contains(other);
-    if (since_ms == 0 ? is_fixed || facts.is_claimed(other, target.backend)
-                      : (is_fixed || is_later) && target.backend != entry.target.backend)
-      return other;
+    return row.first == route || was == before.end() || !(is_lost(kAuth) || is_lost(kAllow));
+  });
+  return heirs;
+}
+
+std::string heir_in_use(const Facts& facts, const Replacements& replaced, const std::string& route) {
+  for (const auto& [heir, target] : heirs_of(facts, replaced, route, {})) {
+    if (facts.rules.fixed.contains(heir) || facts.is_claimed(heir, target.backend)) return heir;
   }
   return {};
 }

@@ -26,9 +26,11 @@ namespace shoal::route {
 /// Maps routes to the entries that count in place of those in the table.
 using Replacements = std::map<std::string, Entry, std::less<>>;
 
-/// Returns a route in use that would lose a protection if `route` had the entry `instead`, or an empty string. If
-/// `since_ms` is given, only the routes of other backends count, unless they were claimed before that time.
-[[nodiscard]] std::string heir_of(const Facts& facts, const Replacements& replaced, std::string_view route,
-                                  const Entry& instead, std::int64_t since_ms = 0);
+/// Returns the other routes that would lose a protection if `route` had the entry `instead`.
+[[nodiscard]] Routes heirs_of(const Facts& facts, const Replacements& replaced, const std::string& route,
+                              const Entry& instead);
+/// Returns a route that the settings or a task need, and that would lose a protection if `route` were removed. Returns
+/// an empty string if there is none.
+[[nodiscard]] std::string heir_in_use(const Facts& facts, const Replacements& replaced, const std::string& route);
 
 }  // namespace shoal::route

@@ -175,6 +175,13 @@ std::vector<std::string> headers_of(std::string_view route) {
   return out;
 }
 
+bool needs_only(const std::vector<std::string>& headers, std::string_view route) {
+  const std::vector<std::string> needed = headers_of(route);
+  return std::all_of(needed.begin(), needed.end(), [&headers](const std::string& header) {
+    return std::find(headers.begin(), headers.end(), header) != headers.end();
+  });
+}
+
 bool needs_proxy(std::string_view route) {
   return start_of_conditions(route) < route.size() || route.starts_with("*/") || route.starts_with("**");
 }
@@ -250,8 +257,14 @@ std::vector<std::string> routes_matching(std::string_view url) {
 }
 
 std::vector<std::string> routes_covering(std::string_view route) {
-  std::vector<std::string> out = routes_matching(std::string(host_of(route)).append(path_of(route)));
-  if (!is_exact(route)) std::erase_if(out, [](const std::string& one) { return is_exact(one); });
+  std::vector<std::string> out;
+  for (const std::string& host : hosts_covering(host_of(route))) {
+    if (is_exact(route)) out.push_back(host + std::string(path_with_mark(route)));
+    for (std::string_view path = path_of(route); !path.empty(); path = path.substr(0, path.rfind('/'))) {
+      out.push_back(host + std::string(path));
+    }
+    out.push_back(host);
+  }
   return out;
 }
 

@@ -89,6 +89,8 @@ struct Declaration {
 [[nodiscard]] std::string_view path_with_mark(std::string_view route);
 /// Returns the headers that the route requires, each as "name:VALUE".
 [[nodiscard]] std::vector<std::string> headers_of(std::string_view route);
+/// Returns true if a request with these headers meets the route's conditions on headers.
+[[nodiscard]] bool needs_only(const std::vector<std::string>& headers, std::string_view route);
 /// Returns true if only `shoal proxy` can match the route. The frontend that the manual gives for haproxy.route_map
 /// knows neither conditions, nor routes for any host, nor wildcards for several labels.
 [[nodiscard]] bool needs_proxy(std::string_view route);

@@ -27,8 +27,9 @@ Target sponsored_target(const ClaimedRoute& claimed, const Task& task) {
   return out;
 }
 
-/// A changed option applies only when the last task declares it, so only that task's probation tests it. If that fails,
-/// the option must go, although the other tasks still declare it.
+/// Returns true if the task's failed reload has just withdrawn the entry's options. A changed option applies only when
+/// the last task declares it, so only that task's probation tests it. If the probation fails, the option must go,
+/// although the other tasks still declare it.
 bool takes_back(const Task& task, std::string_view route, const Entry& entry) {
   if (!task.former || !entry.origin.is_of_reload()) return false;
   const Claims tried = claims_of(*task.former);
@@ -106,7 +107,8 @@ const Grant& Router::set_task(std::int64_t now_ms, TaskId id, Task task) {
   disputes_.erase(task.backend);
   has_news_ = has_news_ || claimant.task.role != task.role || claimant.task.is_canary != task.is_canary;
   const bool has_new_trial = task.former && task.former != claimant.task.former;
-  // The peers' entries of a trial that we have followed to its end are no sign of an unknown task.
+  // During the task's trial, the peers have sent entries for its backend, which made us wait for unknown tasks. Those
+  // entries were about this task, so the wait ends with the trial.
   if (claimant.task.former && !task.former) facts_.new_owners_ms.erase(task.backend);
   claimant.task = std::move(task);
   claimant.claims = claims_of(claimant.task.declaration);
@@ -124,13 +126,13 @@ void Router::remove_task(TaskId id) {
   const auto known = facts_.tasks.find(id);
   if (known == facts_.tasks.end()) return;
   leave_backend(id, known->second);
-  unsettled_.erase(id);
+  facts_.unsettled.erase(id);
   facts_.tasks.erase(known);
 }
 
 std::vector<TaskId> Router::review(std::int64_t now_ms) {
   end_waits(now_ms);
-  std::vector<TaskId> ids(unsettled_.begin(), unsettled_.end());
+  std::vector<TaskId> ids(facts_.unsettled.begin(), facts_.unsettled.end());
   if (std::exchange(must_review_all_, false)) {
     ids.clear();
     for (const auto& [id, claimant] : facts_.tasks) ids.push_back(id);
@@ -165,9 +167,9 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
   }
   if (claimant.verdict.deferred != verdict.deferred) ++other_changes_;
   if (verdict.waits || verdict.has_pending_options || !verdict.refusal.empty() || !verdict.deferred.empty()) {
-    unsettled_.insert(id);
+    facts_.unsettled.insert(id);
   } else {
-    unsettled_.erase(id);
+    facts_.unsettled.erase(id);
   }
   claimant.verdict = std::move(verdict);
 }
@@ -501,8 +503,8 @@ void Router::tidy_backend(std::int64_t now_ms, const std::string& backend) {
 }
 
 bool Router::drop_claim(std::int64_t now_ms, const std::string& route, const Entry& older, std::uint64_t revision) {
-  // A proxy that does not know yet why the claim is void defends it against a removal.
-  // Trying again would start an endless exchange.
+  // A peer that does not know yet why the claim is void restores it after our removal. We remove each claim only once,
+  // because the two proxies would otherwise overwrite each other's entries without end.
   Entry claim = *table().find(route);
   claim.version = 0;
   if (dropped_.size() > table().rows().size())

@@ -81,12 +81,12 @@ class Router {
   /// Returns true if review() should be called. Returns false until `has_peers_routes` is set, to avoid repeated
   /// reviews while the peers' tables are being copied.
   [[nodiscard]] bool needs_review() const {
-    return facts_.knowledge.has_peers_routes && (must_review_all_ || (has_news_ && !unsettled_.empty()));
+    return facts_.knowledge.has_peers_routes && (must_review_all_ || (has_news_ && !facts_.unsettled.empty()));
   }
   /// Returns true if a verdict may change merely because time passes. The caller must then call review() periodically.
-  [[nodiscard]] bool has_unsettled() const { return !unsettled_.empty() || !facts_.new_owners_ms.empty(); }
-  /// Drops the void claims and the met conditions from the table, so that no later rule has to remember their reasons.
-  /// Call this after any change.
+  [[nodiscard]] bool has_unsettled() const { return !facts_.unsettled.empty() || !facts_.new_owners_ms.empty(); }
+  /// Drops the void claims from the table, and the conditions that have been met. Call this after any change, and
+  /// before in_force().
   void tidy(std::int64_t now_ms);
 
   /// This method and the next return null for an unknown task.
@@ -153,11 +153,11 @@ class Router {
   /// Enters a new claim, or a removal.
   void write(std::int64_t now_ms, std::string_view route, const Target& target, const Origin& origin = {});
   /// Replaces an entry with one that keeps an earlier since_ms, so that other proxies see no competing claim in it. It
-  /// gets a version of at least `now_ms`. A mere note on a claim leaves that at 0, so that any real change outranks it.
+  /// gets a version of at least `now_ms`. Omit that time if the target stays, so that any real change outranks this
+  /// one.
   void amend(std::string_view route, Entry entry, std::int64_t now_ms = 0);
 
   Facts facts_;
-  std::set<TaskId> unsettled_;  // These tasks have a refused or undecided claim, or options that are not applied yet.
   // The keys are a backend and a route. A backend's disputes are forgotten whenever its tasks change.
   std::map<std::string, std::map<std::string, OptionDispute>> disputes_;
   std::map<std::uint64_t, Permit> suspects_;

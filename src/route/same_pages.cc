@@ -14,6 +14,7 @@
 #include "route/inheritance.h"
 #include "route/protection.h"
 #include "route/route_map.h"
+#include "route/rows.h"
 
 namespace shoal::route {
 namespace {
@@ -247,18 +248,17 @@ class SamePages {
     Pages& pages = pages_.at(view.backend);
     const std::size_t room = std::max(kRoutesMax / pages_.size(), kCopiesOfBackendMin);
     for (const std::string& start : {view.page + "/", view.page + std::string(kExactMark)}) {
-      for (auto page = pages.boundaries.lower_bound(start); page != pages.boundaries.end() && page->starts_with(start);
-           ++page) {
+      for (const std::string& page : rows_starting_with(pages.boundaries, start)) {
         // A route for this very page, with the same host and prefix, needs no copy.
-        const View* const nearest = pages.beside(view, *page);
-        if (nearest != nullptr && nearest->page == *page) continue;
+        const View* const nearest = pages.beside(view, page);
+        if (nearest != nullptr && nearest->page == page) continue;
         if (++pages.copies > room) {
           whole_.insert(&view);
           return {};
         }
-        out.push_back(view.mount().append(path_with_mark(*page)));
+        out.push_back(view.mount().append(path_with_mark(page)));
         // The prefix gives the worker the path / with or without a final slash.
-        if (path_of(*page) == "/" && !view.prefix.empty()) out.push_back(view.mount().append(kExactMark));
+        if (path_of(page) == "/" && !view.prefix.empty()) out.push_back(view.mount().append(kExactMark));
       }
     }
     return out;

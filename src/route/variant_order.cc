@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "route/rows.h"
+
 namespace shoal::route {
 namespace {
 
@@ -31,10 +33,7 @@ bool narrows_variant(std::string_view route, std::string_view other) {
   const std::string_view plain = without_conditions(other);
   if (other == route || other == plain || plain != without_conditions(route)) return false;
   if (is_exact(other) && without_headers(other) != without_headers(route)) return false;
-  const std::vector<std::string> has = headers_of(route);
-  const std::vector<std::string> needed = headers_of(other);
-  return std::all_of(needed.begin(), needed.end(),
-                     [&has](const std::string& one) { return std::find(has.begin(), has.end(), one) != has.end(); });
+  return needs_only(headers_of(route), other);
 }
 
 bool precedes_exact_route(const Routes& routes, std::string_view route) {
@@ -52,9 +51,8 @@ bool precedes_exact_route(const Routes& routes, std::string_view route) {
 
 RouteRefs header_variants_of(const Routes& routes, std::string_view place) {
   RouteRefs out;
-  const std::string start = std::string(place) + "[";
-  for (auto row = routes.lower_bound(start); row != routes.end() && row->first.starts_with(start); ++row) {
-    if (without_headers(row->first) == place) out.push_back(&*row);
+  for (const Routes::value_type& row : rows_starting_with(routes, std::string(place) + "[")) {
+    if (without_headers(row.first) == place) out.push_back(&row);
   }
   return out;
 }

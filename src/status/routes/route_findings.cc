@@ -173,8 +173,7 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
   const RouteGroup empty(all, [](const RouteRow& row) { return row.state == admin::RouteState::kEmpty; });
   if (const RouteRow* const row = empty.first()) {
     const std::string more = empty.others() > 0 ? ", nor have " + std::to_string(empty.others()) + " more" : "";
-    const bool is_protected = row->option(route::kAuth) || row->option(route::kAllow);
-    const std::string loss = is_protected ? ", which also ends its auth or allow" : "";
+    const std::string loss = is_protected(*row) ? ", which also ends its auth or allow" : "";
     out.push_back({row->route, "the route has no task" + more, "its requests get 503",
                    "start its tasks, or remove it with `shoal routes --remove`" + loss, admin::kWarning, row->backend});
   }

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "admin/servers.h"
 #include "sidecar/table/explain.h"
 #include "status/routes/route_options.h"
 
@@ -143,6 +144,16 @@ std::size_t RouteReport::refused_tasks() const {
     sum += count;
   }
   return sum;
+}
+
+bool RouteReport::is_quiet(Instant now, std::string_view backend) const {
+  std::uint64_t requests = 0;
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    for (const sidecar::Server& server : core.instance(proxy).table().rows()) {
+      if (server.used && server.backend == backend) requests += server.traffic().recent(now).requests;
+    }
+  }
+  return requests < admin::kBusyRequests;
 }
 
 }  // namespace shoal::status

@@ -39,6 +39,8 @@ struct RouteReport {
   [[nodiscard]] admin::RouteList list(const route::Routes& fixed,
                                       const std::set<std::string, std::less<>>& own_backends) const;
   [[nodiscard]] std::size_t refused_tasks() const;
+  /// Returns the value for admin::ProposalReport::is_quiet.
+  [[nodiscard]] bool is_quiet(Instant now, std::string_view backend) const;
 };
 
 }  // namespace shoal::status

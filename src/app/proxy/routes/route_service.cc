@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "admin/servers.h"
 #include "app/proxy/haproxy/proxy_files.h"
 #include "reactor/system.h"
 #include "route/inheritance.h"
@@ -31,16 +30,6 @@ std::string option_names(const route::Options& options) {
     if (options.is_on(option.name)) out.append(out.empty() ? "" : " ").append(option.name);
   }
   return out;
-}
-
-std::uint64_t recent_requests(Instant now, const sidecar::Core& core, std::string_view backend) {
-  std::uint64_t sum = 0;
-  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
-    for (const sidecar::Server& server : core.instance(proxy).table().rows()) {
-      if (server.used && server.backend == backend) sum += server.traffic().recent(now).requests;
-    }
-  }
-  return sum;
 }
 
 /// Returns the target that the requests for `place` had `before` a new route took them to `target`. The result has no
@@ -120,7 +109,7 @@ void RouteService::review(route::Proposal proposal, admin::SidecarReport& out) c
   const bool is_published = is_current() && (reloads_ == nullptr || !reloads_->is_loading());
   out.proposal = {progress.is_granted && is_published, progress.is_final,    progress.has_pending_options,
                   std::move(progress.unclaimed),       refusal.is_temporary, std::move(progress.leaving)};
-  out.proposal->is_quiet = recent_requests(loop_.now(), core_, proposal.backend) < admin::kBusyRequests;
+  out.proposal->is_quiet = report().is_quiet(loop_.now(), proposal.backend);
 }
 
 bool RouteService::admits(const sidecar::TaskRecord& record, bool is_allowed, bool is_ready) {
