@@ -3662,7 +3662,6 @@ SECTIONS {
     *(.rodata._ZN5shoal3app15UnitEnvironment*.str*)
     *(.rodata._ZN5shoal3app15check_task_unit*.str*)
     *(.rodata._ZN5shoal3app15explain_command*.str*)
-    *(.rodata._ZN5shoal3app15map_entries_for*.str*)
     *(.rodata._ZN5shoal3app15new_ticket_keys*.str*)
     *(.rodata._ZN5shoal3app15rollout_command10read_check*.str*)
     *(.rodata._ZN5shoal3app15rollout_command10read_steps*.str*)

@@ -128,7 +128,7 @@ class UnroutedTables {
   static constexpr std::size_t kGuessesMax = 8;
 
   const route::Router& router_;
-  const route::Routes routes_;
+  const route::Routes& routes_;
   // A task without --backend names its backend after its route. This maps such a name back to the route.
   std::map<std::string, std::string_view> namesakes_;
   std::vector<std::string_view> routed_;
@@ -188,7 +188,7 @@ void BackendTables::find_empty_backends(std::span<const haproxy::FileServer> ser
 
 void BackendTables::find_bypasses(std::vector<admin::Finding>& out) const {
   if (restricted_.empty()) return;
-  const route::Routes routes = router_.in_force();
+  const route::Routes& routes = router_.in_force();
   std::size_t count = 0;
   for (const auto& [inner, target] : routes) {
     if (restricted_.contains(target.backend) || router_.rules().fixed.contains(inner)) continue;

@@ -216,7 +216,7 @@ Options without_worker_options(const Options& options) {
 void spare_challenges(Routes& routes) {
   Routes added;
   for (const auto& [route, target] : routes) {
-    if (!route.ends_with("/.well-known") || path_of(route) != "/.well-known" || !has_answer(target.options)) continue;
+    if (!route.ends_with(kWellKnownPath) || path_of(route) != kWellKnownPath || !has_answer(target.options)) continue;
     for (const std::string& wider : routes_matching(route + "/")) {
       const auto found = routes.find(wider);
       if (found == routes.end() || wider == route || is_exact(wider)) continue;

@@ -18,6 +18,7 @@
 
 namespace shoal::route {
 
+inline constexpr std::string_view kWellKnownPath = "/.well-known";
 /// The map sends a route that has an answer to this backend, once the request has passed the route's protection.
 inline constexpr std::string_view kAnswerBackend = "shoal_answer";
 

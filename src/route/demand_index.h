@@ -50,7 +50,7 @@ class DemandIndex {
   std::optional<Options> common_;
 };
 
-using DemandIndexes = std::map<std::string_view, DemandIndex>;  // The key is the backend.
+using DemandIndexes = std::map<std::string, DemandIndex, std::less<>>;  // The key is the backend.
 
 /// Returns an empty index for a backend without demands.
 [[nodiscard]] const DemandIndex& index_of(const DemandIndexes& indexes, std::string_view backend);

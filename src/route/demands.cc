@@ -217,15 +217,13 @@ const Options* Demands::valid_claim_of(std::string_view route, std::string_view 
   return nullptr;
 }
 
-DemandIndexes Demands::indexes(const Names& succeeded) const {
-  DemandIndexes out;
-  for (const auto& [backend, list] : by_backend_) {
-    for (const Demand& demand : list) {
-      if (demand.scope == Scope::kAll && !demand.is_revoked && !succeeded.contains(backend)) {
-        out[backend].add(demand.claims, !demand.declaration.routes.empty(), demand.is_canary);
-      } else {
-        out[backend].add_protection(demand.claims);
-      }
+DemandIndex Demands::index(std::string_view backend, bool only_protection) const {
+  DemandIndex out;
+  for (const Demand& demand : list_of(backend)) {
+    if (demand.scope == Scope::kAll && !demand.is_revoked && !only_protection) {
+      out.add(demand.claims, !demand.declaration.routes.empty(), demand.is_canary);
+    } else {
+      out.add_protection(demand.claims);
     }
   }
   return out;

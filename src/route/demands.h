@@ -96,8 +96,7 @@ class Demands {
   [[nodiscard]] bool guards(std::string_view backend, std::string_view route) const;
   /// Returns the options with which the newest demand of a valid token claims the route, or null.
   [[nodiscard]] const Options* valid_claim_of(std::string_view route, std::string_view backend) const;
-  /// Returns an index for each backend that has demands. In the backends `succeeded`, only their protection counts.
-  [[nodiscard]] DemandIndexes indexes(const Names& succeeded) const;
+  [[nodiscard]] DemandIndex index(std::string_view backend, bool only_protection) const;
   /// Adds the routes of the backend's demands, newest first.
   void add_stripped_paths(std::string_view backend, StrippedPaths& out) const;
   [[nodiscard]] std::vector<std::string> backends() const;

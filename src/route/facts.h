@@ -2,7 +2,7 @@
 //
 //   grants.h      whether a task may have a route
 //   conditions.h  whether the condition of a claim in the table has been met, or the claim is void
-//   resolve.h     the routes in force
+//   resolve.h     the routes in force, which in_force.h keeps up to date
 //   questions.h   the answers for commands and for reloading tasks
 #pragma once
 
@@ -121,12 +121,17 @@ struct Service {
   [[nodiscard]] bool is_succeeded() const { return chosen == 0 && successors > 0; }
 };
 
+/// Maps routes to the entries that count in place of those in the table.
+using Replacements = std::map<std::string, Entry, std::less<>>;
+
 struct Facts {
   Rules rules;
-  Names fixed_backends;  // The routes in `rules.fixed` lead to these backends.
+  RoutesByBackend fixed_backends;  // This is an index of `rules.fixed`.
   BackendLines lines;
   Knowledge knowledge;
   RouteTable table;
+  // These routes count as removed. Their claims are void, but a peer that does not know that yet has restored them.
+  Replacements void_claims;
   Demands demands;
   RevokedTokens revoked;
   std::map<TaskId, Claimant> tasks;

@@ -11,6 +11,7 @@ route_sources = files(
   'foreign_placeholders.cc',
   'grants.cc',
   'header_edits.cc',
+  'in_force.cc',
   'inheritance.cc',
   'mixed_backends.cc',
   'option_table.cc',

@@ -15,7 +15,7 @@ constexpr std::size_t kRoutesShownMax = 4;  // This limit applies to each group 
 using RouteSet = std::set<std::string>;
 
 /// Returns the routes that the declaration names, and those that it redirects to them.
-RouteSet routes_of(const Declaration& declaration) {
+RouteSet declared_routes(const Declaration& declaration) {
   RouteSet out;
   for (std::string_view rest = declaration.routes, word; !(word = take_word(rest)).empty();) {
     std::string route;
@@ -66,7 +66,7 @@ std::vector<MixedBackend> find_mixed_backends(const std::vector<const Task*>& ta
   for (const auto& [name, texts] : declared) {
     if (texts.size() < 2) continue;
     MixedBackend backend{std::string(name), {}};
-    for (const auto& [text, alike] : texts) backend.tasks[routes_of(alike[0]->declaration)] += alike.size();
+    for (const auto& [text, alike] : texts) backend.tasks[declared_routes(alike[0]->declaration)] += alike.size();
     if (backend.tasks.size() > 1 && !has_common_route(backend, fixed)) out.push_back(std::move(backend));
   }
   return out;

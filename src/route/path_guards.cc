@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/words.h"
 #include "route/percent.h"
+#include "route/rows.h"
 #include "route/variant_order.h"
 
 namespace shoal::route {
@@ -52,6 +53,13 @@ std::string protection_id(const Options& options) {
   if (!options.is_protected()) return {};
   const Options protection = options.protection();
   return std::to_string(hash64(as_bytes(protection.text())));
+}
+
+bool may_share_guards(const Routes& part, const Routes& rest) {
+  const auto wildcards = rows_starting_with(rest, "*");
+  const auto has_whole_host = [&part](const auto& row) { return part.contains(host_of(row.first)); };
+  if (wildcards.first == wildcards.last || std::all_of(part.begin(), part.end(), has_whole_host)) return false;
+  return has_protected_route(part) || has_protected_route(wildcards);
 }
 
 void PathGuards::Neighbourhood::add(const Neighbourhood& other) {

@@ -25,6 +25,9 @@ namespace shoal::route {
 [[nodiscard]] std::string canonical_path(std::string_view path);
 /// Returns a short text that is equal for equal protections, or an empty string if the options have no protection.
 [[nodiscard]] std::string protection_id(const Options& options);
+/// Returns true if the guards of `part`, which has no wildcards, may affect those of the wildcards in `rest`, or be
+/// affected by them.
+[[nodiscard]] bool may_share_guards(const Routes& part, const Routes& rest);
 
 class PathGuards {
  public:

@@ -23,6 +23,7 @@ namespace shoal::route {
 namespace {
 
 constexpr std::size_t kBitsPerDigit = 4;
+constexpr const char* kPlainKey = ":plain/";
 
 std::string key_in_map(std::string_view route) {
   return std::string(host_of(route)).append(path_of(route)).append(is_exact(route) ? "/?" : "/");
@@ -169,7 +170,7 @@ class ProxyMap {
     if (values.empty() || option.name == kStripPrefix || option.name == kStripOnly) return {};
     if (option.name == kAllow) return add_ranges(target.backend, target.options);
     if (option.name == kAddSlash) return is_exact(route) ? "" : percent_encoded(path_of(route));
-    if (option.name == kPlainHttp) out_[":plain/"] = "1";
+    if (option.name == kPlainHttp) out_[kPlainKey] = "1";
     if (option.for_haproxy != nullptr) return option.for_haproxy(values);
     std::string out;
     for (const std::string& value : values) out.append(out.empty() ? "" : ",").append(percent_encoded(value, "-._~:/"));
@@ -213,5 +214,8 @@ class ProxyMap {
 }  // namespace
 
 MapEntries proxy_map_entries(const Routes& routes) { return ProxyMap(routes).build(); }
+
+// Only the keys for changes of headers end with an ampersand.
+bool is_shared_key(std::string_view key) { return key == kPlainKey || key.ends_with('&'); }
 
 }  // namespace shoal::route

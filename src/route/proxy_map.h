@@ -40,5 +40,7 @@ namespace shoal::route {
 
 /// `routes` is a result of Router::in_force().
 [[nodiscard]] MapEntries proxy_map_entries(const Routes& routes);
+/// Returns true if routes that have neither a host nor a backend in common can need the same entry with this key.
+[[nodiscard]] bool is_shared_key(std::string_view key);
 
 }  // namespace shoal::route

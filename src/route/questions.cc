@@ -9,12 +9,12 @@
 
 namespace shoal::route {
 
-Objection objection_to_removal(const Facts& facts, std::string_view route) {
+Objection objection_to_removal(const Facts& facts, const Routes& in_force, std::string_view route) {
   const auto needed = [route](const std::string& why) { return Objection{about_route(route, why), true}; };
   if (facts.rules.fixed.contains(route)) return needed("is in proxy.routes; remove it there");
   const Entry* const entry = facts.table.find(route);
   if (entry == nullptr || entry->is_removed() || is_maintenance_key(route)) {
-    if (resolve(facts).contains(route))
+    if (in_force.contains(route))
       return needed("serves another route's protection or ACME's challenges, and ends with the route above it");
     return {about_route(route, "does not exist; `shoal routes` lists all")};
   }
@@ -68,10 +68,10 @@ Progress progress_of(const Facts& facts, const Proposal& proposal) {
         demand.backend == proposal.backend && demand.declaration.options != proposal.declaration.options;
     out.has_pending_options = out.has_pending_options || is_other;
   }
-  for (const auto& [route, row] : facts.table.rows()) {
-    if (row.entry.target.backend != proposal.backend || is_maintenance_key(route)) continue;
-    if (facts.rules.fixed.contains(route) || facts.is_claimed(route, proposal.backend)) continue;
-    (row.entry.origin.is_of_reload() ? out.leaving : out.unclaimed).push_back(route);
+  for (const std::string& route : facts.table.keys_of(proposal.backend)) {
+    if (is_maintenance_key(route) || facts.rules.fixed.contains(route) || facts.is_claimed(route, proposal.backend))
+      continue;
+    (facts.table.find(route)->origin.is_of_reload() ? out.leaving : out.unclaimed).push_back(route);
   }
   return out;
 }

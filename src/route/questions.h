@@ -18,7 +18,7 @@ struct Objection {
   // its tasks.
   bool is_needed = false;
 };
-[[nodiscard]] Objection objection_to_removal(const Facts& facts, std::string_view route);
+[[nodiscard]] Objection objection_to_removal(const Facts& facts, const Routes& in_force, std::string_view route);
 
 struct Refusal {
   std::string reason{};       // This is empty if a running task would get all the routes at once.

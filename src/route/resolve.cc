@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "route/answers.h"
-#include "route/conditions.h"
 #include "route/inheritance.h"
+#include "route/rows.h"
 #include "route/same_pages.h"
 #include "route/service_options.h"
 #include "route/variant_order.h"
@@ -14,19 +14,18 @@
 namespace shoal::route {
 namespace {
 
+// For each route, finding a group and replacing its part of the map costs a few times as much as starting afresh. So
+// with a group larger than this, it is cheaper to resolve even a full table.
+constexpr std::size_t kGroupSizeMax = kRoutesMax / 5;
+
 /// A backend whose chosen tasks are all gone has the options of the version that has taken over, and the protection of
 /// both.
-DemandIndexes demand_indexes(const Facts& facts) {
-  Names succeeded;
-  for (const auto& [backend, service] : facts.services) {
-    if (service.is_succeeded()) succeeded.insert(backend);
-  }
-  DemandIndexes out = facts.demands.indexes(succeeded);
-  for (const auto& [backend, service] : facts.services) {
-    if (!succeeded.contains(backend)) continue;
-    const Claimant& first = *facts.find_task(backend, [](const Claimant& one) { return is_ready_successor(one.task); });
-    out[backend].add(first.claims, !first.task.declaration.routes.empty(), false);
-  }
+DemandIndex demand_index(const Facts& facts, std::string_view backend) {
+  const bool is_succeeded = facts.service(backend).is_succeeded();
+  DemandIndex out = facts.demands.index(backend, is_succeeded);
+  if (!is_succeeded) return out;
+  const Claimant& first = *facts.find_task(backend, [](const Claimant& one) { return is_ready_successor(one.task); });
+  out.add(first.claims, !first.task.declaration.routes.empty(), false);
   return out;
 }
 
@@ -34,23 +33,30 @@ class Resolver {
  public:
   Resolver(const Facts& facts, const Replacements& replaced) : facts_(facts), replaced_(replaced) {}
 
-  Routes resolve(bool protects_same_pages) && {
+  Resolution resolve(const Group& group, bool protects_same_pages) && {
     const Rules& rules = facts_.rules;
-    add_fixed_routes();
-    add_claimed_routes();
+    if (group) {
+      for (const std::string& route : *group) {
+        if (const auto fixed = rules.fixed.find(route); fixed != rules.fixed.end()) add_fixed(route, fixed->second);
+        if (const Entry* const entry = facts_.table.find(route)) add_claimed(route, *entry);
+      }
+    } else {
+      for (const auto& [route, target] : rules.fixed) add_fixed(route, target);
+      for (const auto& [route, row] : facts_.table.rows()) add_claimed(route, row.entry);
+    }
     undo_revoked();
     if (rules.applies_options) {
       inherit_service_options(rules.fixed, demands_, routes_);
       spare_challenges(routes_);
     }
-    if (std::any_of(routes_.begin(), routes_.end(),
-                    [](const auto& row) { return row.second.options.is_protected(); })) {
+    bool shares_copies = false;
+    if (has_protected_route(routes_)) {
       const Routes stated = routes_;
       inherit_protection(rules.fixed, demands_, stated, routes_);
-      if (protects_same_pages) protect_same_pages(rules.fixed, demands_, stated, routes_);
+      shares_copies = protects_same_pages && protect_same_pages(rules.fixed, demands_, stated, routes_);
     }
     for (auto& [route, target] : routes_) finish(target);
-    return std::move(routes_);
+    return {std::move(routes_), shares_copies};
   }
 
  private:
@@ -59,7 +65,8 @@ class Resolver {
     return replacement != replaced_.end() ? replacement->second : stored;
   }
 
-  [[nodiscard]] Options options_in_force(const std::string& route, const Target& target, bool is_fixed) const {
+  [[nodiscard]] Options options_in_force(const std::string& route, const Target& target, bool is_fixed) {
+    if (!demands_.contains(target.backend)) demands_.emplace(target.backend, demand_index(facts_, target.backend));
     const DemandIndex& demands = index_of(demands_, target.backend);
     Options options = target.options;
     if (is_fixed) {
@@ -75,31 +82,27 @@ class Resolver {
     return options;
   }
 
-  void add_fixed_routes() {
-    std::map<std::string_view, StrippedPaths> stripped;
-    for (const std::string& backend : facts_.fixed_backends) {
-      StrippedPaths& paths = stripped[backend];
-      for (const TaskId id : facts_.service(backend).tasks) paths.add(facts_.tasks.find(id)->second.claims);
+  void add_fixed(const std::string& route, const Target& target) {
+    const auto [known, is_new] = stripped_.try_emplace(target.backend);
+    StrippedPaths& paths = known->second;
+    if (is_new) {
+      for (const TaskId id : facts_.service(target.backend).tasks) paths.add(facts_.tasks.find(id)->second.claims);
       // The demands speak for the tasks that are restarting, or that this proxy has not heard from since its start.
-      facts_.demands.add_stripped_paths(backend, paths);
+      facts_.demands.add_stripped_paths(target.backend, paths);
     }
-    for (const auto& [route, target] : facts_.rules.fixed) {
-      Options options = options_in_force(route, target, true);
-      if (!decides_stripping(target.options)) options = stripped[target.backend].applied_to(route, options);
-      routes_.emplace_hint(routes_.end(), route, Target{target.backend, std::move(options)});
-    }
+    Options options = options_in_force(route, target, true);
+    if (!decides_stripping(target.options)) options = paths.applied_to(route, options);
+    routes_.emplace_hint(routes_.end(), route, Target{target.backend, std::move(options)});
   }
 
-  void add_claimed_routes() {
-    for (const auto& [route, row] : facts_.table.rows()) {
-      const Entry& entry = entry_of(route, row.entry);
-      const Target& target = entry.target;
-      if (entry.is_removed() || is_maintenance_key(route) || facts_.rules.fixed.contains(route)) continue;
-      if (!facts_.is_allowed(route) || facts_.rules.reserved.contains(target.backend)) continue;
-      const std::int64_t unnamed_since_ms = target.sponsor.is_unnamed ? std::max<std::int64_t>(entry.since_ms, 1) : 0;
-      routes_.emplace(route,
-                      Target{target.backend, options_in_force(route, target, false), target.sponsor, unnamed_since_ms});
-    }
+  void add_claimed(const std::string& route, const Entry& stored) {
+    const Entry& entry = entry_of(route, stored);
+    const Target& target = entry.target;
+    if (entry.is_removed() || is_maintenance_key(route) || facts_.rules.fixed.contains(route)) return;
+    if (!facts_.is_allowed(route) || facts_.rules.reserved.contains(target.backend)) return;
+    const std::int64_t unnamed_since_ms = target.sponsor.is_unnamed ? std::max<std::int64_t>(entry.since_ms, 1) : 0;
+    routes_.emplace(route,
+                    Target{target.backend, options_in_force(route, target, false), target.sponsor, unnamed_since_ms});
   }
 
   /// Returns true if the requests of a revoked route would, without it, stay with their service and lose no protection.
@@ -154,20 +157,53 @@ class Resolver {
 
   const Facts& facts_;
   const Replacements& replaced_;
-  const DemandIndexes demands_ = demand_indexes(facts_);
+  // These two maps have the backends of `routes_`.
+  DemandIndexes demands_;
+  std::map<std::string_view, StrippedPaths> stripped_;
   Routes routes_;
 };
 
 }  // namespace
 
-Routes resolve(const Facts& facts) {
-  Replacements replaced;
-  for (const auto& [backend, routes] : facts.table.conditional()) {
-    for (auto& [route, ruling] : rulings_for(facts, backend)) {
-      if (ruling.fate == Fate::kVoid) replaced.emplace(route, std::move(ruling.entry));
+Group group_of(const Facts& facts, const Names& routes, const Names& backends) {
+  Names group = routes;
+  std::vector<std::string_view> unvisited(group.begin(), group.end());
+  Names seen_hosts;
+  Names seen_backends;
+  const auto add = [&](const std::string& route) {
+    if (group.insert(route).second) unvisited.push_back(route);
+  };
+  const auto add_backend = [&](const std::string& backend) {
+    if (!seen_backends.insert(backend).second) return;
+    for (const std::string& route : facts.table.keys_of(backend)) add(route);
+    for (const std::string& route : routes_of(facts.fixed_backends, backend)) add(route);
+  };
+  for (const std::string& backend : backends) add_backend(backend);
+  while (!unvisited.empty()) {
+    const std::string_view route = unvisited.back();
+    unvisited.pop_back();
+    if (route.starts_with('*') || group.size() > kGroupSizeMax) return std::nullopt;
+    const Entry* const entry = facts.table.find(route);
+    if (entry != nullptr) add_backend(entry->target.backend);
+    if (entry != nullptr) add_backend(entry->origin.former.backend);  // heirs_of() may give the route back to it.
+    if (facts.rules.fixed.contains(route)) add_backend(facts.backend_of(route));
+    // Only these routes look at the wildcards of other backends: see narrowed_route(), spare_challenges() and
+    // is_dispensable().
+    const bool looks_at_wildcards = !header_conditions(route).empty() || path_of(route) == kWellKnownPath ||
+                                    (entry != nullptr && facts.is_revoked(*entry));
+    for (const std::string& host : hosts_covering(host_of(route))) {
+      if ((host.starts_with('*') && !looks_at_wildcards) || !seen_hosts.insert(host).second) continue;
+      for (const auto* row : rows_of_host(facts.rules.fixed, host)) add(row->first);
+      for (const auto* row : rows_of_host(facts.table.rows(), host)) {
+        if (!row->second.entry.is_removed()) add(row->first);
+      }
     }
   }
-  return Resolver(facts, replaced).resolve(true);
+  return group;
+}
+
+Resolution resolve(const Facts& facts, const Group& group) {
+  return Resolver(facts, facts.void_claims).resolve(group, true);
 }
 
 Routes heirs_of(const Facts& facts, const Replacements& replaced, const std::string& route, const Entry& instead) {
@@ -177,8 +213,9 @@ Routes heirs_of(const Facts& facts, const Replacements& replaced, const std::str
   const bool protects_same_pages = !entry.origin.is_of_reload();
   Replacements changed = replaced;
   changed.emplace(route, instead);
-  const Routes before = Resolver(facts, replaced).resolve(protects_same_pages);
-  Routes heirs = Resolver(facts, changed).resolve(protects_same_pages);
+  const Group group = group_of(facts, {route});
+  const Routes before = Resolver(facts, replaced).resolve(group, protects_same_pages).routes;
+  Routes heirs = Resolver(facts, changed).resolve(group, protects_same_pages).routes;
   std::erase_if(heirs, [&](const Routes::value_type& row) {
     const auto was = before.find(row.first);
     const auto is_lost = [&](std::string_view option) {

@@ -1,6 +1,6 @@
 // Derives the routes in force from the facts. Each step works on the result of the one before:
 //
-//   1. A void claim (conditions.h) gives way to the older one that it has covered.
+//   1. The void claims (conditions.h) that are still in the table are left out.
 //   2. The routes of the settings win over claims, and the demands of the tasks tighten all options.
 //   3. The options of a revoked token no longer count, as the table below shows.
 //   4. Each route gets its service's limits and headers (service_options.h), and its protection (inheritance.h).
@@ -11,20 +11,28 @@
 //   neither holds                                          answers 503, until it is claimed again or removed
 #pragma once
 
-#include <cstdint>
-#include <map>
+#include <optional>
 #include <string>
-#include <string_view>
 
 #include "route/facts.h"
 
 namespace shoal::route {
 
-/// Returns the routes that HAProxy should have. Their options are valid, and none of them has the value kOff.
-[[nodiscard]] Routes resolve(const Facts& facts);
+/// A Group names routes that affect no route outside of it, and are affected by none. No value stands for all routes.
+using Group = std::optional<Names>;
 
-/// Maps routes to the entries that count in place of those in the table.
-using Replacements = std::map<std::string, Entry, std::less<>>;
+/// Returns the group of these routes, which need not exist, and of the routes of these backends. Routes affect each
+/// other if they share a backend or a host. A wildcard can affect any host, so its group has all routes.
+[[nodiscard]] Group group_of(const Facts& facts, const Names& routes, const Names& backends = {});
+
+struct Resolution {
+  Routes routes;  // Their options are valid, and none of them has the value kOff.
+  // This is the result of protect_same_pages(). If it is true, protected routes do affect those of other groups.
+  bool shares_copies = false;
+};
+
+/// Returns the routes that HAProxy should have on the group's hosts.
+[[nodiscard]] Resolution resolve(const Facts& facts, const Group& group = {});
 
 /// Returns the other routes that would lose a protection if `route` had the entry `instead`.
 [[nodiscard]] Routes heirs_of(const Facts& facts, const Replacements& replaced, const std::string& route,

@@ -9,6 +9,7 @@
 #include "base/saved_text.h"
 #include "base/words.h"
 #include "route/percent.h"
+#include "route/rows.h"
 
 namespace shoal::route {
 namespace {
@@ -189,18 +190,15 @@ Result<std::vector<std::string>> map_commands(std::string_view file, std::string
     if (!address.starts_with("0x"))
       return Error{0, "HAProxy does not use " + std::string(file) + ": " + std::string(whole)};
     const std::string_view key = take_word(line);
-    present.emplace(key, take_word(line));
+    present.emplace_hint(present.end(), key, take_word(line));  // HAProxy lists the sorted file in its order.
   }
   std::vector<const MapEntries::value_type*> puts;
   std::vector<const MapEntries::value_type*> guards;
-  for (const auto& entry : wanted) {
-    const auto found = present.find(entry.first);
-    if (found != present.end() && found->second == entry.second) continue;
-    (entry.first.ends_with(kGuardKeySuffix) ? guards : puts).push_back(&entry);
-  }
+  for (const auto* entry : rows_not_in(wanted, present))
+    (entry->first.ends_with(kGuardKeySuffix) ? guards : puts).push_back(entry);
   std::vector<std::string_view> deletions;
-  for (const auto& [key, value] : present) {
-    if (!wanted.contains(std::string(key))) deletions.push_back(key);
+  for (const auto* entry : rows_not_in(present, wanted)) {
+    if (!wanted.contains(std::string(entry->first))) deletions.push_back(entry->first);
   }
   // A request on another thread may have read its route just before the change, and would get 403 without the ranges of
   // that route's `allow`. No other request reads them, so they stay until a reload, or until there are too many.

@@ -174,7 +174,7 @@ bool RouteTable::put(std::string_view route, const Entry& entry) {
   if (added.second.entry.is_removed()) {
     removed_.emplace(added.second.entry.version, added.first);
   } else {
-    ++owners_[added.second.entry.target.backend];
+    owned_[added.second.entry.target.backend].insert(added.first);
   }
   if (removed_.size() > kRemovedMax) erase(rows_.find(removed_.begin()->second));
   return true;
@@ -182,24 +182,19 @@ bool RouteTable::put(std::string_view route, const Entry& entry) {
 
 void RouteTable::erase(Rows::iterator row) {
   const Entry& entry = row->second.entry;
-  if (entry.is_removed()) {
-    removed_.erase({entry.version, row->first});
-  } else if (--owners_[entry.target.backend] == 0) {
-    owners_.erase(entry.target.backend);
-  }
-  if (entry.origin.exists()) {
-    const auto routes = conditional_.find(entry.target.backend);
-    routes->second.erase(row->first);
-    if (routes->second.empty()) conditional_.erase(routes);
+  if (entry.is_removed()) removed_.erase({entry.version, row->first});
+  for (RoutesByBackend* const index : {&owned_, &conditional_}) {
+    const auto routes = index->find(entry.target.backend);
+    if (routes != index->end() && routes->second.erase(row->first) > 0 && routes->second.empty()) index->erase(routes);
   }
   by_change_.erase(row->second.change);
   rows_.erase(row);
 }
 
-const Names& RouteTable::conditional_routes(std::string_view backend) const {
+const Names& routes_of(const RoutesByBackend& all, std::string_view backend) {
   static const Names none;
-  const auto routes = conditional_.find(backend);
-  return routes == conditional_.end() ? none : routes->second;
+  const auto routes = all.find(backend);
+  return routes == all.end() ? none : routes->second;
 }
 
 const Entry* RouteTable::find(std::string_view route) const {

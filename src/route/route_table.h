@@ -76,6 +76,10 @@ struct Entry {
 [[nodiscard]] std::string entry_line(std::string_view route, const Entry& entry);
 [[nodiscard]] std::optional<std::pair<std::string, Entry>> parse_entry_line(std::string_view line);
 
+using RoutesByBackend = std::map<std::string, Names, std::less<>>;
+/// Returns no routes for an unknown backend.
+[[nodiscard]] const Names& routes_of(const RoutesByBackend& all, std::string_view backend);
+
 class RouteTable {
  public:
   /// The table holds twice as many routes and backends as a proxy grants, because each side of a network partition may
@@ -101,11 +105,15 @@ class RouteTable {
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
 
   [[nodiscard]] std::size_t live() const { return rows_.size() - removed_.size(); }
-  [[nodiscard]] std::size_t owners() const { return owners_.size(); }
-  [[nodiscard]] bool is_owner(std::string_view backend) const { return owners_.contains(backend); }
+  [[nodiscard]] std::size_t owners() const { return owned_.size(); }
+  [[nodiscard]] bool is_owner(std::string_view backend) const { return owned_.contains(backend); }
+  /// Returns the keys of the backend's entries, including its maintenance key.
+  [[nodiscard]] const Names& keys_of(std::string_view backend) const { return routes_of(owned_, backend); }
   /// Returns, for each backend that has any, the routes whose entry has an origin.
-  [[nodiscard]] const std::map<std::string, Names, std::less<>>& conditional() const { return conditional_; }
-  [[nodiscard]] const Names& conditional_routes(std::string_view backend) const;
+  [[nodiscard]] const RoutesByBackend& conditional() const { return conditional_; }
+  [[nodiscard]] const Names& conditional_routes(std::string_view backend) const {
+    return routes_of(conditional_, backend);
+  }
 
  private:
   void erase(Rows::iterator row);
@@ -113,8 +121,8 @@ class RouteTable {
   Rows rows_;
   std::map<std::uint64_t, const Rows::value_type*> by_change_;
   std::set<std::pair<std::int64_t, std::string>> removed_;  // Holds each tombstone's version and route.
-  std::map<std::string, std::size_t, std::less<>> owners_;  // Counts the routes of each backend.
-  std::map<std::string, Names, std::less<>> conditional_;
+  RoutesByBackend owned_;
+  RoutesByBackend conditional_;
   std::uint64_t changes_ = 0;
 };
 

@@ -6,7 +6,6 @@
 #include "route/grants.h"
 #include "route/option_values.h"
 #include "route/questions.h"
-#include "route/resolve.h"
 
 namespace shoal::route {
 namespace {
@@ -59,10 +58,8 @@ bool is_former_owner(const RouteTable& table, std::string_view backend) {
 void Router::set_rules(Rules rules) {
   facts_.rules = std::move(rules);
   facts_.fixed_backends.clear();
-  for (const auto& [route, target] : facts_.rules.fixed) facts_.fixed_backends.insert(target.backend);
-  retire_all_demands();
-  ++other_changes_;
-  must_review_all_ = true;
+  for (const auto& [route, target] : facts_.rules.fixed) facts_.fixed_backends[target.backend].insert(route);
+  note_change_of_all();
 }
 
 void Router::set_lines(BackendLines lines) {
@@ -74,7 +71,7 @@ void Router::set_knowledge(const Knowledge& knowledge) {
   if (facts_.knowledge == knowledge) return;
   facts_.knowledge = knowledge;
   has_news_ = must_tidy_ = true;
-  if (!revoked_backends_.empty()) ++other_changes_;
+  for (const std::string& backend : revoked_backends_) note_change(backend);
   for (const std::string& backend : facts_.demands.backends()) {
     if (knowledge.has_heard(backend)) facts_.demands.on_heard(backend);
     retire_demands(backend);
@@ -85,7 +82,22 @@ void Router::set_revoked(RevokedTokens tokens) {
   if (tokens == facts_.revoked) return;
   facts_.revoked = std::move(tokens);
   facts_.demands.set_revoked(facts_.revoked);
+  note_change_of_all();
+}
+
+void Router::load(const Demands::Saved& demand) {
+  facts_.demands.restore(demand);
+  note_change(demand.backend);
+}
+
+void Router::note_change(const std::string& backend) {
+  in_force_.touch_backend(backend);
+  ++other_changes_;
+}
+
+void Router::note_change_of_all() {
   retire_all_demands();
+  in_force_.touch_all();
   ++other_changes_;
   must_review_all_ = true;
 }
@@ -151,15 +163,17 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant ver
   const Task& task = claimant.task;
   const bool was_counted = claimant.counted && claimant.counted->declaration == task.declaration;
   const bool is_changed = claimant.verdict.granted != verdict.granted || claimant.counted != task;
-  if (is_changed && verdict.is_admitted && revoked_backends_.contains(task.backend)) ++other_changes_;
+  if (is_changed && verdict.is_admitted && revoked_backends_.contains(task.backend)) note_change(task.backend);
   if (!verdict.is_admitted) {
     leave_backend(id, claimant);
   } else if (claimant.counted != task) {
     facts_.services.try_emplace(task.backend, Service{{}, now_ms}).first->second.tasks.insert(id);
     if (claimant.counted) carry_demand_over(*claimant.counted, task);
     count(task, 1);
-    if (const std::optional<Task> before = std::exchange(claimant.counted, task)) count(*before, -1);
-    if (!was_counted && may_decide_stripping(facts_, task)) ++other_changes_;
+    const std::optional<Task> before = std::exchange(claimant.counted, task);
+    if (before) count(*before, -1);
+    if (!was_counted && (may_decide_stripping(facts_, task) || (before && may_decide_stripping(facts_, *before))))
+      note_change(task.backend);
     retire_demands(task.backend);
   }
   if (verdict.is_admitted && task.declaration.is_protected()) {
@@ -178,7 +192,7 @@ void Router::leave_backend(TaskId id, Claimant& claimant) {
   const std::optional<Task> task = std::exchange(claimant.counted, std::nullopt);
   if (!task) return;
   count(*task, -1);
-  if (may_decide_stripping(facts_, *task) || revoked_backends_.contains(task->backend)) ++other_changes_;
+  if (may_decide_stripping(facts_, *task) || revoked_backends_.contains(task->backend)) note_change(task->backend);
   const auto service = facts_.services.find(task->backend);
   service->second.tasks.erase(id);
   disputes_.erase(task->backend);
@@ -198,10 +212,11 @@ void Router::count(const Task& task, int step) {
   service.chosen += is_chosen ? step : 0;
   service.successors += is_ready_successor(task) ? step : 0;
   must_tidy_ = true;
-  if (was_succeeded || service.is_succeeded()) ++other_changes_;
+  if (facts_.is_routed(task.backend)) in_force_.touch_backend(task.backend);
+  if (was_succeeded || service.is_succeeded()) note_change(task.backend);
   if (!may_serve(task.role)) return;
   if (step < 0) return facts_.demands.release(demand_of(task));
-  if (facts_.demands.add(demand_of(task), changes() + 1)) ++other_changes_;
+  if (facts_.demands.add(demand_of(task), changes() + 1)) note_change(task.backend);
   if (facts_.knowledge.has_heard(task.backend)) facts_.demands.on_heard(task.backend);
 }
 
@@ -212,7 +227,7 @@ void Router::carry_demand_over(const Task& before, const Task& task) {
   Demands::Saved demand = demand_of(before);
   // The backend has just got a rule. From now on the demand belongs to a version, and follow() decides when it ends.
   if (before.version.empty()) demand.version = task.version;
-  if (facts_.demands.add(demand, changes() + 1)) ++other_changes_;
+  if (facts_.demands.add(demand, changes() + 1)) note_change(task.backend);
   facts_.demands.release(demand, is_dismissed);
 }
 
@@ -222,7 +237,7 @@ void Router::retire_demands(const std::string& backend) {
   const bool is_replaced = service.ready_without_rule > 0 && service.on_trial == 0;
   const bool is_routed = facts_.is_routed(backend) || is_former_owner(table(), backend);
   if ((is_replaced || !is_routed) && facts_.demands.retire(backend, facts_.knowledge.has_all_tasks, !is_routed))
-    ++other_changes_;
+    note_change(backend);
 }
 
 void Router::retire_all_demands() {
@@ -247,14 +262,14 @@ void Router::follow(std::int64_t now_ms, const std::string& backend, const Choic
     if (is_serving(claimant)) tasks.ready.insert(claimant.task.version);
     if (claimant.task.former && may_serve(claimant.task.role)) tasks.on_trial.insert(claimant.task.version);
   }
-  if (facts_.demands.follow(backend, choice, tasks)) ++other_changes_;
+  if (facts_.demands.follow(backend, choice, tasks)) note_change(backend);
   facts_.choices[backend] = choice;
   tidy_backend(now_ms, backend);
 }
 
-void Router::end_demands(std::string_view backend) {
+void Router::end_demands(const std::string& backend) {
   facts_.demands.end(backend);
-  ++other_changes_;
+  note_change(backend);
 }
 
 // ---- Entering claims
@@ -420,14 +435,14 @@ void Router::merge(std::int64_t now_ms, std::string_view route, const Entry& the
       return amend(route, *ours, theirs.next_version());
   }
   const bool changes_owner = is_owned && ours->target != theirs.target;
-  if (!facts_.table.put(route, theirs)) return;
+  if (!put(route, theirs)) return;
   if (!theirs.is_removed()) facts_.new_owners_ms[theirs.target.backend] = now_ms;
   must_review_all_ = must_review_all_ || changes_owner;
   has_news_ = true;
 }
 
 std::string Router::remove_route(std::int64_t now_ms, std::string_view route) {
-  std::string reason = objection_to_removal(facts_, route).reason;
+  std::string reason = objection_to_removal(facts_, in_force(), route).reason;
   if (!reason.empty()) return reason;
   write(now_ms, route, {});
   must_review_all_ = true;  // A rolled-back task that claims the route must be judged again.
@@ -463,7 +478,7 @@ std::string Router::end_maintenance(std::int64_t now_ms, std::string_view backen
 void Router::write(std::int64_t now_ms, std::string_view route, const Target& target, const Origin& origin) {
   const Entry* const before = table().find(route);
   const std::int64_t version = std::max(now_ms, before == nullptr ? 0 : before->next_version());
-  facts_.table.put(route, {target, version, version, origin});
+  put(route, {target, version, version, origin});
   // A named variant can displace or hide the variants of other tasks.
   must_review_all_ = must_review_all_ || (target.sponsor.token != 0 && route != without_conditions(route));
   has_news_ = true;
@@ -471,7 +486,16 @@ void Router::write(std::int64_t now_ms, std::string_view route, const Target& ta
 
 void Router::amend(std::string_view route, Entry entry, std::int64_t now_ms) {
   entry.version = std::max(now_ms, table().find(route)->next_version());
-  facts_.table.put(route, entry);
+  put(route, entry);
+}
+
+bool Router::put(std::string_view route, const Entry& entry) {
+  const std::string key(route);  // `route` may point into the row that is replaced.
+  if (const Entry* const before = table().find(key)) in_force_.touch_backend(before->target.backend);
+  if (!facts_.table.put(key, entry)) return false;
+  in_force_.touch_route(key);
+  facts_.void_claims.erase(key);
+  return true;
 }
 
 // ---- Tidying the table
@@ -489,16 +513,18 @@ void Router::tidy(std::int64_t now_ms) {
 }
 
 void Router::tidy_backend(std::int64_t now_ms, const std::string& backend) {
-  std::size_t restored = 0;
+  Names restored;
   for (const auto& [route, ruling] : rulings_for(facts_, backend)) {
     if (ruling.fate == Fate::kAccepted) amend(route, ruling.entry);
     if (ruling.fate != Fate::kVoid) continue;
     const auto choice = facts_.choices.find(backend);
     const bool is_of_rule = choice != facts_.choices.end() && !table().find(route)->origin.is_of_reload();
-    restored += drop_claim(now_ms, route, ruling.entry, is_of_rule ? choice->second.revision : 0) ? 0 : 1;
+    if (!drop_claim(now_ms, route, ruling.entry, is_of_rule ? choice->second.revision : 0)) restored.insert(route);
   }
-  if (std::exchange(void_claims_[backend], restored) != restored) ++other_changes_;
-  if (restored == 0) void_claims_.erase(backend);
+  for (const std::string& route : table().conditional_routes(backend)) {
+    Replacements& hidden = facts_.void_claims;
+    if (restored.contains(route) ? hidden.try_emplace(route).second : hidden.erase(route) > 0) note_change(backend);
+  }
   if (table().conditional_routes(backend).empty()) facts_.choices.erase(backend);
 }
 
@@ -527,7 +553,7 @@ void Router::tidy_revoked(std::int64_t now_ms) {
       revoked.push_back(route);
   }
   if (revoked.empty() || !facts_.knowledge.has_peers_routes) return;
-  const Routes routes = in_force();
+  const Routes& routes = in_force();
   for (const std::string& route : revoked) {
     if (!routes.contains(route)) drop_claim(now_ms, route, {});
   }
@@ -573,8 +599,8 @@ std::optional<std::uint64_t> Router::protected_from(TaskId id) const {
   return claimant.signature.empty() ? 0 : demands().applies_from(claimant.task.backend, claimant.signature);
 }
 
-Routes Router::in_force() const {
-  if (std::exchange(in_force_changes_, changes()) != changes()) in_force_ = resolve(facts_);
+const InForce& Router::current() const {
+  if (std::exchange(in_force_changes_, changes()) != changes()) in_force_.update(facts_);
   return in_force_;
 }
 

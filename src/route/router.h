@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "route/facts.h"
+#include "route/in_force.h"
 
 namespace shoal::route {
 
@@ -56,8 +57,8 @@ class Router {
   /// Records that a known task has stopped or failed, which starts kRestartWaitMs. Call it before remove_task().
   void note_stop(std::int64_t now_ms, TaskId id);
   /// Restores an entry that this proxy has saved to disk. Returns false if the table is full.
-  bool load(std::string_view route, const Entry& entry) { return facts_.table.put(route, entry); }
-  void load(const Demands::Saved& demand) { facts_.demands.restore(demand); }
+  bool load(std::string_view route, const Entry& entry) { return put(route, entry); }
+  void load(const Demands::Saved& demand);
   /// Merges an entry received from another proxy.
   void merge(std::int64_t now_ms, std::string_view route, const Entry& theirs);
   /// Removes a route at an operator's request. Returns an error message, or an empty string on success.
@@ -74,7 +75,7 @@ class Router {
   /// with `choice`.
   void follow(std::int64_t now_ms, const std::string& backend, const Choice& choice);
   /// Lifts the protections that are ending. REQUIRES: no task that needs one of them can get a request.
-  void end_demands(std::string_view backend);
+  void end_demands(const std::string& backend);
 
   /// Re-evaluates the claims whose outcome may have changed. Returns the tasks whose verdict did change.
   [[nodiscard]] std::vector<TaskId> review(std::int64_t now_ms);
@@ -97,8 +98,9 @@ class Router {
   /// Returns the value of changes() from which in_force() has the protection that a known task needs. Returns nullopt
   /// if that protection does not apply, or is ending.
   [[nodiscard]] std::optional<std::uint64_t> protected_from(TaskId id) const;
-  /// Returns the result of resolve(), which is worked out only once for each value of changes().
-  [[nodiscard]] Routes in_force() const;
+  /// Returns the routes of resolve(). This result and the next are valid until the router changes.
+  [[nodiscard]] const Routes& in_force() const { return current().routes(); }
+  [[nodiscard]] const MapEntries& map() const { return current().map(); }
   /// Returns a counter that increases whenever in_force() or the table changes.
   [[nodiscard]] std::uint64_t changes() const { return facts_.table.changes() + other_changes_; }
   /// Returns the number of tasks that may receive the backend's requests.
@@ -156,18 +158,24 @@ class Router {
   /// gets a version of at least `now_ms`. Omit that time if the target stays, so that any real change outranks this
   /// one.
   void amend(std::string_view route, Entry entry, std::int64_t now_ms = 0);
+  /// Every change of the table goes through this method. Returns the result of RouteTable::put().
+  bool put(std::string_view route, const Entry& entry);
+  /// Records that a fact outside of the table may have changed the backend's routes in force.
+  void note_change(const std::string& backend);
+  /// Does the same for all routes, and has all tasks judged again.
+  void note_change_of_all();
+  [[nodiscard]] const InForce& current() const;
 
   Facts facts_;
   // The keys are a backend and a route. A backend's disputes are forgotten whenever its tasks change.
   std::map<std::string, std::map<std::string, OptionDispute>> disputes_;
   std::map<std::uint64_t, Permit> suspects_;
-  std::map<std::string, DroppedClaim> dropped_;     // The key is the route.
-  std::map<std::string, std::size_t> void_claims_;  // This counts, for each backend, those that a peer has restored.
-  Names revoked_backends_;                          // These backends have a route whose sponsor is revoked.
-  std::uint64_t tidied_changes_ = 0;                // This was changes() at the last call of tidy().
-  std::uint64_t other_changes_ = 0;                 // This counts the changes of in_force() that spare the table.
-  mutable Routes in_force_;
-  mutable std::uint64_t in_force_changes_ = 0;  // This was changes() when `in_force_` was worked out.
+  std::map<std::string, DroppedClaim> dropped_;  // The key is the route.
+  Names revoked_backends_;                       // These backends have a route whose sponsor is revoked.
+  std::uint64_t tidied_changes_ = 0;             // This was changes() at the last call of tidy().
+  std::uint64_t other_changes_ = 0;              // This counts the changes of in_force() that spare the table.
+  mutable InForce in_force_;
+  mutable std::uint64_t in_force_changes_ = 0;  // This was changes() when `in_force_` was last updated.
   bool has_news_ = false;
   bool must_review_all_ = false;
   bool must_tidy_ = false;  // True if a fact has changed that changes() does not count.

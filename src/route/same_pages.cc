@@ -93,7 +93,7 @@ class SamePages {
   SamePages(const Routes& fixed, const DemandIndexes& demands, const Routes& stated, Routes& routes)
       : fixed_(fixed), demands_(demands), stated_(stated), inherited_(routes), routes_(routes) {}
 
-  void apply() {
+  bool apply() {
     std::map<std::string_view, Options> first_protections;
     for (const auto& [route, target] : inherited_) {
       const Options protection = target.options.protection();
@@ -101,7 +101,7 @@ class SamePages {
         pages_.try_emplace(target.backend);
       }
     }
-    if (pages_.empty()) return;
+    if (pages_.empty()) return false;
     for (const Routes::value_type& row : inherited_) add_views(row);
     for (const auto& [route, view] : views_) add_to_pages(view);
     std::map<std::string, std::vector<const View*>> places;  // A place sorts before the places below it.
@@ -124,6 +124,8 @@ class SamePages {
         if (whole_.contains(&one->second)) target.options.tighten(pages_.at(one->second.backend).strictest);
       }
     }
+    return std::any_of(pages_.begin(), pages_.end(),
+                       [](const auto& one) { return one.second.copies > kCopiesOfBackendMin; });
   }
 
  private:
@@ -319,8 +321,8 @@ class SamePages {
 
 }  // namespace
 
-void protect_same_pages(const Routes& fixed, const DemandIndexes& demands, const Routes& stated, Routes& routes) {
-  SamePages(fixed, demands, stated, routes).apply();
+bool protect_same_pages(const Routes& fixed, const DemandIndexes& demands, const Routes& stated, Routes& routes) {
+  return SamePages(fixed, demands, stated, routes).apply();
 }
 
 }  // namespace shoal::route

@@ -26,6 +26,9 @@ namespace shoal::route {
 
 /// Tightens `routes`, and adds the copies. `routes` have inherited their protection (inheritance.h), and `stated` are
 /// the same routes before that. `fixed` are the routes as the settings have them.
-void protect_same_pages(const Routes& fixed, const DemandIndexes& demands, const Routes& stated, Routes& routes);
+///
+/// The backends share a limited number of copies. Returns true if a backend has asked for more than each is sure to
+/// get, so that its result depends on how many other backends have protected pages.
+bool protect_same_pages(const Routes& fixed, const DemandIndexes& demands, const Routes& stated, Routes& routes);
 
 }  // namespace shoal::route

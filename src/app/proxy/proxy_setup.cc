@@ -228,14 +228,13 @@ Result<void> prepare_proxy(const config::Config& config,
               {{"reason", "these settings have no proxy.lines and no lines for a backend, such as a password"},
                {"fix", "if that is a mistake, start the proxy with -c and its settings file"}});
   }
-  const route::Routes routes = router.in_force();
+  const route::Routes& routes = router.in_force();
   const proxy::Inputs inputs = read_proxy_inputs(config.proxy).inputs;
   if (Result<void> chosen = first_start.choose(routes, inputs); !chosen.ok()) return chosen;
   if (Result<void> prepared = prepare_certificates(config); !prepared.ok()) return prepared;
   // Outdated routes or users could admit the wrong requests, so these two files must be written.
-  Result<void> saved = update_file(
-      files.route_map, route::map_file_text(map_entries_for(router.rules(), routes), router.table(), router.demands()),
-      kPublicFile);
+  Result<void> saved =
+      update_file(files.route_map, route::map_file_text(router.map(), router.table(), router.demands()), kPublicFile);
   if (saved.ok()) saved = update_file(files.logins_map, proxy::logins_map_text(inputs.auth), kPrivateFile);
   if (!saved.ok()) return directory_error(saved.error(), "proxy.dir");
   return unless_disk_is_full(files, first_start.write_template());
@@ -285,7 +284,7 @@ Result<std::string> proxy_config_text(const config::Config& config) {
   route::Router router;
   if (const auto loaded = load_routes(config, router); !loaded.ok())
     return Error{kExitUnavailable, loaded.error().message};
-  const route::Routes routes = router.in_force();
+  const route::Routes& routes = router.in_force();
   const proxy::Inputs inputs = read_proxy_inputs(config.proxy).inputs;
   if (const std::string fault = fault_of_lines(config, routes, inputs); !fault.empty())
     return Error{config::kExitBadSettings, fault};

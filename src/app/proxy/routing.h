@@ -70,7 +70,7 @@ class Routing final : public RouteOwner {
   [[nodiscard]] admin::RouteLookup look_up(std::string_view host_and_path) const override;
   [[nodiscard]] std::string remove_route(std::string_view route) override;
   [[nodiscard]] route::Objection objection_to_removal(std::string_view route) const override {
-    return route::objection_to_removal(router_.facts(), route);
+    return route::objection_to_removal(router_.facts(), router_.in_force(), route);
   }
   void review(route::Proposal proposal, admin::SidecarReport& out) const override {
     route_service_->review(std::move(proposal), out);

@@ -265,7 +265,7 @@ void add_lockout_findings(const admin::RouteList& all, const route::Router& rout
 
 void add_loop_findings(const route::Router& router, std::vector<admin::Finding>& out) {
   if (!router.rules().applies_options) return;
-  const route::Routes routes = router.in_force();
+  const route::Routes& routes = router.in_force();
   const std::string looping = route::looping_route(routes);
   if (looping.empty()) return;
   out.push_back({looping, "the route redirects in a loop", "its clients never get a page",

@@ -107,7 +107,7 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
 admin::RouteList RouteReport::list(const route::Routes& fixed,
                                    const std::set<std::string, std::less<>>& own_backends) const {
   auto admitted = count_routed_tasks(core, router, [](const auto& verdict) { return verdict.is_admitted; });
-  const route::Routes wanted = router.in_force();
+  const route::Routes& wanted = router.in_force();
   route::Routes all = wanted;
   all.insert(published.begin(), published.end());
   const auto in_rotation = backends_in_rotation(core);

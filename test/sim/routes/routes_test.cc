@@ -94,7 +94,7 @@ class Story {
   }
 
   [[nodiscard]] std::string check_routes() const {
-    const route::Routes routes = first().in_force();
+    const route::Routes& routes = first().in_force();
     for (const Proxy& proxy : world_.proxies) {
       if (route::map_file_text({}, proxy.process->router.table()) != route::map_file_text({}, first().table()) ||
           proxy.process->router.in_force() != routes) {
@@ -109,7 +109,7 @@ class Story {
   }
 
   [[nodiscard]] std::string check_tasks() const {
-    const route::Routes routes = first().in_force();
+    const route::Routes& routes = first().in_force();
     for (route::TaskId id = 0; id < world_.tasks.size(); ++id) {
       const Task& task = world_.tasks[id];
       if (!task.is_alive) continue;

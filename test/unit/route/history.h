@@ -12,12 +12,20 @@
 
 #include "base/rng.h"
 #include "route/inheritance.h"
+#include "route/proxy_map.h"
+#include "route/resolve.h"
 #include "route/route_map.h"
 #include "route/router.h"
 
 namespace shoal::route::history {
 
 enum class Operation : std::uint8_t { kStart, kStop, kReload, kFailedReload, kDeployment, kRollback, kCount };
+
+/// Returns true if the routes and the map, which the router updates in parts, equal those that all facts give at once.
+inline bool is_up_to_date(const Router& router) {
+  const Routes all = resolve(router.facts()).routes;
+  return router.in_force() == all && router.map() == proxy_map_entries(all);
+}
 
 class History {
  public:
@@ -62,7 +70,7 @@ class History {
     return out;
   }
   [[nodiscard]] std::string owners() const {
-    const Routes in_force = router_.in_force();
+    const Routes& in_force = router_.in_force();
     std::string out;
     for (const char* const route : kRoutes) {
       const auto* const serving = serving_route(in_force, route);
@@ -74,6 +82,7 @@ class History {
   [[nodiscard]] bool take_is_plain() { return std::exchange(is_plain_, true); }
   /// Names a page that a worker has asked to protect, and that a client could reach without a password.
   [[nodiscard]] const std::string& leak() const { return leak_; }
+  [[nodiscard]] bool was_always_up_to_date() const { return was_up_to_date_; }
   [[nodiscard]] const std::string& story() const { return story_; }
 
  private:
@@ -124,6 +133,7 @@ class History {
       }
       router_.tidy(now_ms_);
     }
+    was_up_to_date_ = was_up_to_date_ && is_up_to_date(router_);
   }
 
   void pass_minute() {
@@ -147,7 +157,7 @@ class History {
   }
 
   void look_for_leak(const Task& task, const Declaration& declaration) {
-    const Routes in_force = router_.in_force();
+    const Routes& in_force = router_.in_force();
     const Claims claims = claims_of(declaration);
     for (const char* const page : kRoutes) {
       const auto* const serving = serving_route(in_force, page);
@@ -241,6 +251,7 @@ class History {
   std::optional<Task> old_worker_;  // This is what the worker that a reload may bring back has asked for.
   TaskId last_id_ = 0;
   bool is_plain_ = true;
+  bool was_up_to_date_ = true;
   std::string leak_;
   std::string story_;
 };

@@ -72,7 +72,7 @@ Cost cost_of_joining(TaskId services) {
   pair.asker.router.set_knowledge({});
   start_services(pair.asker.router, services);
   pair.ask(pair.other);
-  const Routes routes = pair.asker.router.in_force();
+  const Routes& routes = pair.asker.router.in_force();
   CHECK(routes.size() == 10 * services);
   CHECK_FALSE(pair.asker.router.needs_review());
   CHECK(parse_map_file(map_file_text(map_entries(routes), pair.asker.router.table())).value().entries.size() ==

@@ -39,7 +39,7 @@ struct Proxy {
   }
   /// Returns the protection that a request without special headers has to pass.
   [[nodiscard]] std::string protection_at(const std::string& url) const {
-    const Routes routes = router.in_force();
+    const Routes& routes = router.in_force();
     for (const std::string& route : routes_matching(url)) {
       if (routes.contains(route)) return routes.at(route).options.protection().text();
     }
@@ -174,7 +174,7 @@ TEST_CASE_FIXTURE(Proxy, "One route can turn off any option that its service has
 TEST_CASE_FIXTURE(Proxy, "Thousands of tasks with routes of their own can share a backend") {
   constexpr TaskId kTasks = 2000;
   for (TaskId id = 0; id < kTasks; ++id) claim(id, "h" + std::to_string(id) + ".com", id == 0 ? "auth=b" : "auth=a");
-  const Routes routes = router.in_force();
+  const Routes& routes = router.in_force();
   CHECK((routes.size() == kTasks && routes.at("h7.com").options.text() == "auth=a,b"));
 }
 
@@ -290,7 +290,7 @@ TEST_CASE_FIXTURE(Proxy, "The number of copies is limited, and no host is left o
     fixed["*.w.com/p" + std::to_string(i)] = {"web", Options(false, "auth=a")};
   }
   set_fixed(fixed);
-  const Routes routes = router.in_force();
+  const Routes& routes = router.in_force();
   CHECK(routes.size() <= fixed.size() + kRoutesMax);
   for (const auto& [route, target] : routes) {
     CHECK((target.options.is_protected() || routes.at(route + "/p7").options.is_protected()));
@@ -391,7 +391,7 @@ TEST_CASE_FIXTURE(Proxy, "Many hosts keep their own protections, and none is lef
     fixed["a.com/p" + std::to_string(i)] = {"many", Options(false, "auth=a")};
   }
   set_fixed(fixed);
-  const Routes routes = router.in_force();
+  const Routes& routes = router.in_force();
   CHECK(routes.size() <= fixed.size() + kRoutesMax);
   for (const auto& [route, target] : fixed) {
     const bool is_protected = routes.at(route).options.is_protected();
@@ -423,7 +423,7 @@ TEST_CASE_FIXTURE(Proxy, "Whatever the routes, copies move no request, and an op
       fixed[route] = target_for(route, rng.below(4) == 0 ? "other" : "web", options);
     }
     set_fixed(fixed);
-    const Routes routes = router.in_force();
+    const Routes& routes = router.in_force();
     copies += static_cast<int>(routes.size() - fixed.size());
     std::set<std::string> protected_pages;
     std::set<std::string> open_pages;

@@ -43,6 +43,7 @@ TEST_CASE("A withdrawn claim leaves what was there, no stop passes a route on, a
       const bool is_plain = history.take_is_plain();
       CAPTURE(history.story());
       REQUIRE(history.leak() == "");
+      REQUIRE(history.was_always_up_to_date());
       if (operation == Operation::kStop) REQUIRE(history.owners() == owners);
       if (!is_plain || (operation != Operation::kFailedReload && operation != Operation::kRollback)) continue;
       REQUIRE(history.routes() == routes);

@@ -31,7 +31,7 @@ struct Proxy {
     settle();
   }
   [[nodiscard]] std::string backend_of(const std::string& route) const {
-    const Routes routes = router.in_force();
+    const Routes& routes = router.in_force();
     return routes.contains(route) ? routes.at(route).backend : "none";
   }
   [[nodiscard]] const Entry& entry(const std::string& route) const { return *router.table().find(route); }

@@ -19,7 +19,6 @@
 #include "reactor/fs/file.h"
 #include "reactor/fs/mounts.h"
 #include "reactor/system.h"
-#include "route/proxy_map.h"
 
 namespace shoal::app {
 namespace {
@@ -142,10 +141,6 @@ route::Rules router_rules(const config::Config& config) {
   for (const auto& [name, scheme] : config.proxy.auth) rules.auth_names.insert(name);
   rules.is_default_backend_named = config.haproxy.is_backend_given;
   return rules;
-}
-
-route::MapEntries map_entries_for(const route::Rules& rules, const route::Routes& routes) {
-  return rules.applies_options ? route::proxy_map_entries(routes) : route::map_entries(routes);
 }
 
 proxy::Backends wanted_backends(const config::Config& config, const proxy::Lines& lines, const route::Routes& routes) {

@@ -50,8 +50,6 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 [[nodiscard]] bool has_passwords(const config::Config& config);
 [[nodiscard]] proxy::ConfigOptions config_options(const config::Config& config, const proxy::Inputs& inputs);
 [[nodiscard]] route::Rules router_rules(const config::Config& config);
-/// Returns the entries of HAProxy's route map, in the form that haproxy.cfg expects under these rules.
-[[nodiscard]] route::MapEntries map_entries_for(const route::Rules& rules, const route::Routes& routes);
 /// Returns the backends that HAProxy needs, which are all that `config`, `lines` or `routes` refer to.
 [[nodiscard]] proxy::Backends wanted_backends(const config::Config& config, const proxy::Lines& lines,
                                               const route::Routes& routes);

@@ -9,6 +9,7 @@
 #include "route/inheritance.h"
 #include "route/protection.h"
 #include "route/route_map.h"
+#include "route/rows.h"
 #include "status/routes/route_lookup.h"
 #include "status/routes/stray_routes.h"
 
@@ -50,7 +51,7 @@ class RouteService::Snapshot final : public Publication {
         changes(router.changes()),
         file_(config.haproxy.route_map),
         router_(router),
-        entries_(map_entries_for(router.rules(), *routes)) {}
+        entries_(router.map()) {}
 
   [[nodiscard]] Result<void> save() const override {
     return update_file(file_, route::map_file_text(entries_, router_.table(), router_.demands()), kPublicFile);
@@ -210,7 +211,8 @@ void RouteService::on_published() {
   if (publisher_.published() == nullptr) return;
   const auto before = std::exchange(logged_routes_, static_cast<const Snapshot*>(publisher_.published())->routes);
   std::size_t lines = 0;
-  for (const auto& [route, target] : *logged_routes_) {
+  for (const auto* changed : route::rows_not_in(*logged_routes_, *before)) {
+    const auto& [route, target] = *changed;
     const auto old = before->find(route);
     // Warn if the new backend lacks the old backend's custom haproxy.cfg lines. The router does not let a task move a
     // route in this way, but proxy.routes or a proxy with different settings can.
@@ -221,7 +223,7 @@ void RouteService::on_published() {
                  {"from", old->second.backend},
                  {"fix", "copy the lines to the new backend, in the settings of every proxy"}});
     }
-    if ((old != before->end() && old->second == target) || ++lines > kRoutesLoggedMax) continue;
+    if (++lines > kRoutesLoggedMax) continue;
     if (target.options.is_on(route::kRevoked)) {
       log_.warn("a route is closed, because only a revoked token has claimed it",
                 {{"route", route},
@@ -241,7 +243,8 @@ void RouteService::on_published() {
     log_.info("route is in effect",
               {{"route", route}, {"backend", target.backend}, {"options", option_names(target.options)}});
   }
-  for (const auto& [route, target] : *before) {
+  for (const auto* changed : route::rows_not_in(*before, *logged_routes_)) {
+    const auto& [route, target] = *changed;
     if (logged_routes_->contains(route) || ++lines > kRoutesLoggedMax) continue;
     log_.info("route is removed", {{"route", route}, {"backend", target.backend}});
     // The route's requests now take a wider route. If that leads to the same tasks, its protection counts instead.
