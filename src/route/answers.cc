@@ -206,7 +206,7 @@ std::map<std::string, std::string> headers_of_answer(const Answer& answer, const
 bool is_answer_header(std::string_view name) { return is_listed(name, kAnswerHeaders); }
 
 Options without_worker_options(const Options& options) {
-  Options out(false, options.pairs());
+  Options out = options.with_stripping(false);
   for (const std::string_view name : {kAddSlash, kCompress, kMaxBody, kRequestHeader, kSticky, kStripOnly, kTimeout}) {
     out.put(name, {});
   }

@@ -301,6 +301,8 @@ Options Options::checked(OptionTable table, std::string* wrong) const {
   return {strips_prefix(), out};
 }
 
+Options Options::with_stripping(bool strips) const { return {strips, decoded()}; }
+
 Options Options::without_off() const {
   return with_pairs(strips_prefix(), [](std::string_view /*name*/, std::string_view value) { return value != kOff; });
 }

@@ -83,6 +83,8 @@ class Options {
   /// Returns a copy in which the options of `table` have their normal form. An invalid option is dropped, or becomes
   /// kUnreadable if it is a protection. `*wrong` then receives an error message, unless `wrong` is null.
   [[nodiscard]] Options checked(OptionTable table, std::string* wrong = nullptr) const;
+  /// Returns a copy with this value of strips_prefix(). Unlike the constructor, it keeps pairs of any length.
+  [[nodiscard]] Options with_stripping(bool strips) const;
   /// Returns a copy without the pairs whose value is kOff.
   [[nodiscard]] Options without_off() const;
 

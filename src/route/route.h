@@ -50,6 +50,7 @@ struct Target {
   // `ceded` has the protected paths below this route that other routes take (path_guards.h), each with its host.
   std::string original{};
   std::set<std::string> ceded{};
+  bool lacks_headers = false;  // True if the route in force has no room for all the headers of its service.
   friend bool operator==(const Target&, const Target&) = default;
 };
 using Routes = std::map<std::string, Target, std::less<>>;

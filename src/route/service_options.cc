@@ -12,22 +12,25 @@
 namespace shoal::route {
 namespace {
 
-/// Returns `own` on top of `inherited`. If the result would be too long for HAProxy's map, it inherits no headers.
-Options on_top_of(Options inherited, const Options& own) {
+/// Returns `own` on top of `inherited`. If the result would be too long for HAProxy's map, it inherits no headers, and
+/// `lacks_headers` is set.
+Options on_top_of(Options inherited, const Options& own, bool& lacks_headers) {
   if (inherited.pairs().empty() || inherited == own) return own;
-  const bool has_room = inherited.pairs().size() + own.pairs().size() < Options::kPairsSizeMax + kAnnouncedSizeMax;
+  Options limits = inherited;
   for (const OptionSpec& option : option_table()) {
     if (option.form != OptionSpec::Form::kSequence || !inherited.is_on(option.name)) continue;
     // The routes of a task all have its common headers, which must not be added twice.
     const Values repeated = own.values_of(option.name);
     Values values = inherited.values_of(option.name);
-    std::erase_if(values, [&](const std::string& value) {
-      return !has_room || std::count(repeated.begin(), repeated.end(), value) > 0;
-    });
+    std::erase_if(values,
+                  [&](const std::string& value) { return std::count(repeated.begin(), repeated.end(), value) > 0; });
     inherited.put(option.name, values);
+    limits.put(option.name, {});
   }
-  const Options both = inherited.overridden_by(own);
-  return own.strips_prefix() ? Options::from_text(std::string(kStripWord).append(" ").append(both.pairs())) : both;
+  Options all = inherited.with_stripping(own.strips_prefix()).overridden_by(own);
+  if (inherited == limits || all.pairs().size() < Options::kPairsSizeMax + kAnnouncedSizeMax) return all;
+  lacks_headers = true;
+  return limits.with_stripping(own.strips_prefix()).overridden_by(own);
 }
 
 }  // namespace
@@ -54,11 +57,12 @@ void inherit_service_options(const Routes& fixed, const DemandIndexes& demands, 
     if (!givers.empty() && (host_of(route) != route || with_wildcards.contains(target.backend))) {
       const RouteRefs wider = backend_routes_covering(givers, route, target.backend);
       for (auto row = wider.rbegin(); row != wider.rend(); ++row) {
-        if ((*row)->first != route) inherited = on_top_of(std::move(inherited), (*row)->second.options);
+        if ((*row)->first != route)
+          inherited = on_top_of(std::move(inherited), (*row)->second.options, target.lacks_headers);
       }
     }
     if (!inherited.pairs().empty() && !target.options.is_on(kRedirectTo))
-      target.options = on_top_of(std::move(inherited), target.options);
+      target.options = on_top_of(std::move(inherited), target.options, target.lacks_headers);
   }
 }
 

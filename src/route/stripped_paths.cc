@@ -23,7 +23,7 @@ Options StrippedPaths::applied_to(std::string_view route, const Options& options
     }
   }
   if (claimed == by_route_.end() || claimed->second.empty()) return options;
-  Options out(true, options.pairs());
+  Options out = options.with_stripping(true);
   out.put(kStripOnly, claimed->second == path_of(route) ? Values() : Values{claimed->second + "/"});
   return out;
 }

@@ -236,6 +236,13 @@ void add_bypass_findings(const admin::RouteList& all, const route::Router& route
                                     "clients may send bodies of any size to the same tasks",
                                     "give the route its own max_body, or max_body=0 if it is meant to have no limit"));
   }
+  const RouteGroup crowded(all,
+                           [&router](const RouteRow& row) { return router.in_force().at(row.route).lacks_headers; });
+  if (crowded.first() != nullptr) {
+    out.push_back(crowded.finding("the route's options are too long to inherit the headers of its service",
+                                  "its requests and responses pass without those changes of headers",
+                                  "shorten the headers in proxy.routes, of this route or of the wider ones"));
+  }
 }
 
 void add_lockout_findings(const admin::RouteList& all, const route::Router& router, const config::AuthSchemes& schemes,

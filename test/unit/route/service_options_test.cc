@@ -68,6 +68,22 @@ TEST_CASE_FIXTURE(Proxy, "Inherited headers never make a route too long for HAPr
   const std::string value(Options::kPairsSizeMax - 100, 'v');
   fix({{"a.com", web("max_body=1K response_header=A:" + value)}, {"a.com/x", web("response_header=B:" + value)}});
   CHECK(of("a.com/x") == "max_body=1K response_header=B:" + value);
+  CHECK(router.in_force().at("a.com/x").lacks_headers);
+}
+
+TEST_CASE_FIXTURE(Proxy, "A long header that a route repeats takes no room from the other inherited headers") {
+  const std::string header = "response_header=A:" + std::string(Options::kPairsSizeMax - 100, 'v');
+  fix({{"a.com", web("request_header=B:1 " + header)}, {"a.com/x", web(header)}});
+  CHECK(of("a.com/x") == "request_header=B:1 " + header);
+  CHECK_FALSE(router.in_force().at("a.com/x").lacks_headers);
+}
+
+TEST_CASE_FIXTURE(Proxy, "Inherited headers do not close a route that strips its prefix or answers") {
+  const std::string wide = "request_header=A:" + std::string(300, 'v');
+  const std::string own = "response_header=B:" + std::string(Options::kPairsSizeMax - 100, 'v');
+  fix({{"a.com", web(wide)}, {"a.com/x", web("strip " + own)}, {"a.com/y", web("respond=404 " + own)}});
+  CHECK(of("a.com/y") == "respond=404 " + own);
+  CHECK(of("a.com/x") == "strip " + wide + " " + own);
 }
 
 }  // namespace shoal::route::service_options_test
