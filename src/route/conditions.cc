@@ -60,9 +60,10 @@ Ruling ruling_on_version(const Facts& facts, const std::string& route, const Ent
   const auto revision = static_cast<std::int64_t>(choice.revision);
   const bool was_chosen = origin.revision != 0;
   if (choice.chosen.contains(origin.version)) {
+    if (was_chosen) return {};
     Origin chosen = origin;
     chosen.revision = std::max<std::int64_t>(revision, 1);
-    return was_chosen ? Ruling() : accepted(entry, chosen);
+    return accepted(entry, chosen);
   }
   // The entry may have arrived before the rule that has chosen its version.
   if (was_chosen && revision <= origin.revision) return {};

@@ -14,9 +14,10 @@
 namespace shoal::route {
 namespace {
 
-// For each route, finding a group and replacing its part of the map costs a few times as much as starting afresh. So
-// with a group larger than this, it is cheaper to resolve even a full table.
-constexpr std::size_t kGroupSizeMax = kRoutesMax / 5;
+// Updating a route as part of a group was measured to cost four times as much as starting afresh with all routes. So a
+// group gives way to all routes once it has a quarter of them, unless it is so small that its cost does not matter.
+constexpr std::size_t kCostOfGroups = 4;
+constexpr std::size_t kSmallGroupSize = 100;
 
 /// A backend whose chosen tasks are all gone has the options of the version that has taken over, and the protection of
 /// both.
@@ -166,6 +167,8 @@ class Resolver {
 }  // namespace
 
 Group group_of(const Facts& facts, const Names& routes, const Names& backends) {
+  const std::size_t size_max =
+      std::max(kSmallGroupSize, (facts.table.live() + facts.rules.fixed.size()) / kCostOfGroups);
   Names group = routes;
   std::vector<std::string_view> unvisited(group.begin(), group.end());
   Names seen_hosts;
@@ -182,15 +185,13 @@ Group group_of(const Facts& facts, const Names& routes, const Names& backends) {
   while (!unvisited.empty()) {
     const std::string_view route = unvisited.back();
     unvisited.pop_back();
-    if (route.starts_with('*') || group.size() > kGroupSizeMax) return std::nullopt;
+    if (route.starts_with('*') || group.size() > size_max) return std::nullopt;
     const Entry* const entry = facts.table.find(route);
     if (entry != nullptr) add_backend(entry->target.backend);
     if (entry != nullptr) add_backend(entry->origin.former.backend);  // heirs_of() may give the route back to it.
     if (facts.rules.fixed.contains(route)) add_backend(facts.backend_of(route));
-    // Only these routes look at the wildcards of other backends: see narrowed_route(), spare_challenges() and
-    // is_dispensable().
-    const bool looks_at_wildcards = !header_conditions(route).empty() || path_of(route) == kWellKnownPath ||
-                                    (entry != nullptr && facts.is_revoked(*entry));
+    // Only these routes depend on the wildcards of other backends: see narrowed_route() and spare_challenges().
+    const bool looks_at_wildcards = !header_conditions(route).empty() || path_of(route) == kWellKnownPath;
     for (const std::string& host : hosts_covering(host_of(route))) {
       if ((host.starts_with('*') && !looks_at_wildcards) || !seen_hosts.insert(host).second) continue;
       for (const auto* row : rows_of_host(facts.rules.fixed, host)) add(row->first);

@@ -22,7 +22,8 @@ namespace shoal::route {
 using Group = std::optional<Names>;
 
 /// Returns the group of these routes, which need not exist, and of the routes of these backends. Routes affect each
-/// other if they share a backend or a host. A wildcard can affect any host, so its group has all routes.
+/// other if they share a backend or a host. A wildcard can affect any host, so its group has all routes. So has a
+/// group that would be too large to save time.
 [[nodiscard]] Group group_of(const Facts& facts, const Names& routes, const Names& backends = {});
 
 struct Resolution {

@@ -212,6 +212,7 @@ void Router::count(const Task& task, int step) {
   service.chosen += is_chosen ? step : 0;
   service.successors += is_ready_successor(task) ? step : 0;
   must_tidy_ = true;
+  // Most changes of a task leave the routes as they are, and so are not worth a new map. The next update checks that.
   if (facts_.is_routed(task.backend)) in_force_.touch_backend(task.backend);
   if (was_succeeded || service.is_succeeded()) note_change(task.backend);
   if (!may_serve(task.role)) return;

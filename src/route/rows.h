@@ -39,8 +39,10 @@ template <typename Rows, typename Other>
   std::vector<const typename Rows::value_type*> out;
   auto twin = other.begin();
   for (const auto& row : rows) {
-    while (twin != other.end() && twin->first < row.first) ++twin;
-    if (twin == other.end() || twin->first != row.first || twin->second != row.second) out.push_back(&row);
+    int order = 1;
+    while (twin != other.end() && (order = twin->first.compare(row.first)) < 0) ++twin;
+    if (order != 0 || twin->second != row.second) out.push_back(&row);
+    if (order == 0) ++twin;
   }
   return out;
 }

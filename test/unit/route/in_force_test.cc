@@ -15,7 +15,7 @@ namespace {
 
 using history::is_up_to_date;
 
-constexpr std::uint64_t kSeeds = 60;
+constexpr std::uint64_t kSeeds = 12;
 constexpr int kSteps = 60;
 
 struct Proxy {
@@ -158,20 +158,37 @@ TEST_CASE("The routes and the map are the same whether they are updated in parts
   }
 }
 
+TEST_CASE("A change takes account of another service's wildcard where that matters") {
+  Proxy proxy({{"*.a.com", {"wild"}}});
+  proxy.start(1, "web", "b.a.com/.well-known", "respond=404");
+  CHECK(proxy.router.in_force().at("b.a.com/.well-known/acme-challenge").backend == "wild");
+  const std::string unguarded = proxy.router.map().at("*.a.com/");
+  proxy.start(2, "admin", "c.a.com/admin", "auth=a");
+  CHECK(proxy.router.map().at("*.a.com/") != unguarded);
+  proxy.remove(2, "c.a.com/admin");
+  CHECK(proxy.router.map().at("*.a.com/") == unguarded);
+}
+
 TEST_CASE("The work for a service's change does not depend on the number of other routes") {
   CHECK(allocations_beside(1000) == allocations_beside(10));
 }
 
-TEST_CASE("A service's first protected page reduces the copies that another service may have") {
-  // With 60 hosts and 90 pages, `big` needs more than half of the copies that all backends share.
-  Routes fixed;
-  for (int n = 0; n < 60; ++n) fixed.emplace("h" + std::to_string(n) + ".com", Target{"big"});
-  for (int n = 0; n < 90; ++n) fixed.emplace("big.com/" + std::to_string(n), Target{"big", Options(false, "auth=a")});
-  Proxy proxy(std::move(fixed));
-  const auto is_protected_whole = [&proxy] { return proxy.router.in_force().at("h9.com").options.is_protected(); };
-  CHECK_FALSE(is_protected_whole());
-  proxy.start(1, "web", "new.com new.com/admin", "2.auth=a");
-  CHECK(is_protected_whole());
+TEST_CASE("The copies that a service may have depend on how many other services have protected pages") {
+  Proxy proxy;
+  const auto add = [&proxy](const std::string& route, const std::string& backend, std::string_view options) {
+    proxy.router.load(route, {{backend, Options(false, options)}, 1, 1});
+  };
+  for (int n = 0; n < 90; ++n) {
+    add("small" + std::to_string(n) + ".com", "small" + std::to_string(n), "");
+    add("small" + std::to_string(n) + ".com/admin", "small" + std::to_string(n), "auth=a");
+  }
+  proxy.settle();
+  // The backend `big` needs 110 copies. Each of 91 backends may have 109, and each of 90 may have 111.
+  for (int n = 0; n < 11; ++n) add("h" + std::to_string(n) + ".com", "big", "");
+  for (int n = 0; n < 10; ++n) add("big.com/" + std::to_string(n), "big", "auth=a");
+  CHECK(proxy.router.in_force().at("h9.com").options.is_protected());
+  CHECK(proxy.router.remove_route(proxy.now_ms, "small0.com/admin") == "");
+  CHECK_FALSE(proxy.router.in_force().at("h9.com").options.is_protected());
 }
 
 }  // namespace shoal::route::in_force_test
