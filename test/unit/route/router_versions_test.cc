@@ -171,6 +171,19 @@ TEST_CASE_FIXTURE(Site, "A rollback takes back the new routes once their servers
   CHECK(router.taken_back("web", choice.revision).size() == 2);
 }
 
+TEST_CASE_FIXTURE(Site, "A void claim that a peer restores stays out of force until its version is chosen again") {
+  switch_to("a.com b.com");
+  Entry restored = *router.table().find("b.com");
+  roll_back();
+  restored.version = router.table().find("b.com")->next_version();
+  router.merge(now_ms, "b.com", restored);
+  follow();
+  CHECK(*router.table().find("b.com") == restored);
+  CHECK(!router.in_force().contains("b.com"));
+  choose(2);
+  CHECK(router.in_force().contains("b.com"));
+}
+
 TEST_CASE_FIXTURE(Site, "A rollback after a restart returns a route to its service, although the new task still runs") {
   add_other("o.com");
   switch_to("a.com o.com/api", "auth=a");

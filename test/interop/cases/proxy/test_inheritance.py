@@ -90,6 +90,14 @@ def test_doctor_finds_a_host_that_loses_the_max_body_of_a_path_of_its_wildcard(s
     check("more like it" not in finding["seen"], f"a route that loses no limit is counted: {finding}")
 
 
+@test()
+def test_doctor_finds_a_route_that_is_too_long_to_inherit_headers(scene):
+    value = "v" * 3000
+    proxy = with_lists(scene, routes=[f"{APP} web response_header=A:{value}", f"{APP}/x web response_header=B:{value}"])
+    finding, _ = doctor.wait_for(proxy, f"^{APP}/x .*too long to inherit")
+    check("more like it" not in finding["seen"], f"a route that has all its headers is counted: {finding}")
+
+
 @test(seconds=120)
 def test_a_canary_gets_the_protected_path_of_a_wildcard(scene):
     proxy = with_lists(scene)
