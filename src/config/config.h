@@ -407,6 +407,8 @@ struct Task {
   Service unnamed;                // The loader collects here what else [task] says of that service. Read `services`.
   Endpoint listen;                // The first service's.
   std::uint32_t weight = 0;       // 1 to 256; of a service that has none of its own.
+  /// True if task.listen is "off". The task then has one service without backends, whose port nobody is told of.
+  bool is_portless = false;
   bool refuses_unsafe_port = true;
   bool adaptive_weight = false;
   Duration warm_up{};  // 0 = none.

@@ -23,6 +23,7 @@
 #include "config/text.h"
 #include "config/toml_loader.h"
 #include "config/trust.h"
+#include "config/unit_names.h"
 #include "config/values.h"
 #include "config/variables.h"
 #include "config/words.h"
@@ -259,8 +260,13 @@ class Loader {
         },
         '_');
     if (host.empty()) host = "localhost";
-    out_.config.node.name = "node-" + host + "-" + sources_.random_hex;
+    std::string& name = out_.config.node.name;
+    if (out_.config.role == Role::kTask) name = node_name_of_unit(shipped_unit(), host, sources_.random_hex);
+    if (name.empty()) name = "node-" + host + "-" + sources_.random_hex;
   }
+
+  /// Returns the name of the unit shoal-task@NAME in which this process runs, or "".
+  [[nodiscard]] std::string_view shipped_unit() const { return variable_in(sources_.environment, "SHOAL_UNIT_NAME"); }
 
   void fill_bind() {
     Bind& bind = out_.config.gossip.bind;
@@ -529,8 +535,7 @@ class Loader {
     }
     if (!attaches) settle_worker_socket(out_);
     // systemd would restart the whole task, which takes seconds longer than requests can wait.
-    const bool is_in_shipped_unit = !variable_in(sources_.environment, "SHOAL_UNIT_NAME").empty();
-    if (is_in_shipped_unit && !attaches && !out_.is_given("worker.restart")) {
+    if (!shipped_unit().empty() && !attaches && !out_.is_given("worker.restart")) {
       out_.config.worker.restart = Restart::kOnceReady;
     }
     if (out_.config.gossip.join.empty() && out_.config.etcd.endpoints.empty() && !out_.config.node.local) {

@@ -169,7 +169,7 @@ constexpr Setting kWrittenRows[] = {
      .example = "\"task\"", .help = "Role of this process.", .apply = &set_choice<&Config::role>},
 
     {.key = "node.name", .flag = "--node", .unit = "NAME", .otherwise = "node-<hostname>-<5 hex digits>",
-     .example = "\"web-1\"", .help = "Node name in the cluster; must be unique.",
+     .example = "\"web-1\"", .help = "Node name in the cluster; must be unique. In shoal-task@NAME, the default begins with NAME.",
      .apply = &set_text<&check_node_name, &Config::node, &Node::name>},
     {.key = "node.tags", .flag = "--tag", .type = Type::kTags, .unit = "NAME=VALUE", .otherwise = "none",
      .example = "{ zone = \"a\" }", .help = "Additional serf tags; role, state, shoal and wish are reserved.",

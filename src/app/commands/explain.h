@@ -11,8 +11,10 @@
 #include "app/cli/client/client.h"
 #include "app/cli/url_driver.h"
 #include "app/command_context.h"
+#include "base/safe_text.h"
 #include "cli/command.h"
 #include "cli/explain/explanation.h"
+#include "cli/tasks/task_names.h"
 
 namespace shoal::app::explain_command {
 
@@ -27,8 +29,8 @@ inline constexpr std::string_view kHelp =
 
 inline constexpr std::string_view kDetails =
     "Names and URLs:\n"
-    "  NAME is a task's node name, its server name in HAProxy, or ADDRESS:PORT. A sidecar has the events\n"
-    "  of all tasks. If a task is named like a host, write http:// before the host.\n"
+    "  NAME is a task's node name, its unit's, its server's in HAProxy, or ADDRESS:PORT. A sidecar has\n"
+    "  the events of all tasks. If a task is named like a host, write http:// before the host.\n"
     "  The command exits 1 if no task has the name and no route matches it. The default route counts\n"
     "  only for a URL with a scheme. No request is sent.\n\n";
 
@@ -52,8 +54,15 @@ inline cli::Outcome ask(const Options& options, Client& client) {
   cli::Explanation found = cli::explanation_of(options.name, servers.value(), told.value().events);
   found.why.text = own_unready_reason(client, options.name);
   if (found.servers.empty() && found.why.text.empty()) {
-    const auto members = client.ask<std::vector<admin::Member>>(request::kMembers);
-    if (members.ok()) found.why = cli::why_no_server(options.name, members.value());
+    const auto listed = client.ask<std::vector<admin::Member>>(request::kMembers);
+    const std::vector<admin::Member> members = listed.ok() ? listed.value() : std::vector<admin::Member>();
+    const cli::ResolvedTask task = cli::resolve_member(options.name, members, {});
+    if (task.http_status == 409) return cli::failed(cli::kExitFailed, plain_text(task.error));
+    if (!task.node.empty() && task.node != options.name) {  // The name is that of a unit.
+      found = cli::explanation_of(task.node, servers.value(), told.value().events);
+      found.why.text = own_unready_reason(client, task.node);
+    }
+    if (found.servers.empty() && found.why.text.empty()) found.why = cli::why_no_server(found.name, members);
   }
   if (found.is_empty()) return explain_url(options.name, client, servers.value());
   const auto routes = client.ask<admin::RouteList>(request::kRoutes);

@@ -51,8 +51,8 @@ inline constexpr std::string_view kExitCodes =
 
 inline constexpr std::string_view kDetails =
     "Choosing tasks:\n"
-    "  NAME is a task's node name, or its server's name in HAProxy. If one task is unknown or attached,\n"
-    "  nothing is changed. With etcd alone, the command reaches only the tasks of this host.\n\n"
+    "  NAME is a task's node name, its unit's, or its server's in HAProxy. If one task is unknown or\n"
+    "  attached, nothing is changed. With etcd alone, the command reaches only the tasks of this host.\n\n"
     "The old worker:\n"
     "  It serves until the new one is ready, and takes over again if the new one fails within\n"
     "  worker.probation (10s). It is stopped first if its port cannot change, if it keeps its state in\n"

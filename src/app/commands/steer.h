@@ -44,7 +44,7 @@ inline constexpr std::string_view kHelp =
 
 inline constexpr std::string_view kDetails =
     "Choosing tasks:\n"
-    "  NAME is a task's exact node name, or its server's name in HAProxy (SERVER or BACKEND/SERVER).\n"
+    "  NAME is a task's exact node name, its unit's, or its server's in HAProxy ([BACKEND/]SERVER).\n"
     "  If one NAME is unknown, nothing is changed. The command works on any member. With etcd alone,\n"
     "  it reaches the tasks on this host or in this container, and names the others.\n"
     "  -y, --yes                 Do not ask. At a terminal, drain and maint ask before they empty a\n"

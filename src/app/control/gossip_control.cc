@@ -134,7 +134,7 @@ void GossipControl::serve_commands_with_tokens() {
 
 std::vector<std::string> GossipControl::backends_of_task(std::string_view name) const {
   const std::vector<admin::Server> servers = view_.servers(loop_.now());
-  const std::string node = cli::resolve_task(name, member_names(gossip_.members()), servers).node;
+  const std::string node = resolve_among(gossip_.members(), name, servers).node;
   const serf::Member* const member = gossip_.members().get(node);
   std::vector<std::string> out;
   if (member == nullptr) return out;

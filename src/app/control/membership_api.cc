@@ -2,14 +2,19 @@
 
 #include <algorithm>
 #include <string>
-
-#include "cli/tasks/task_names.h"
+#include <vector>
 
 namespace shoal::app {
 namespace {
 
 using admin::ApiReply;
 using admin::ApiRequest;
+
+std::vector<std::string_view> member_names(const serf::Members& members) {
+  std::vector<std::string_view> out;
+  for (const Slot slot : members.slots()) out.push_back(members[slot].name.view());
+  return out;
+}
 
 admin::Member describe_member(const serf::Node& node, const serf::Member& member) {
   admin::Member out;
@@ -126,10 +131,13 @@ void handle_membership(admin::ApiDispatcher& api, GossipDriver& gossip, HaproxyD
   });
 }
 
-std::vector<std::string_view> member_names(const serf::Members& members) {
-  std::vector<std::string_view> out;
-  for (const Slot slot : members.slots()) out.push_back(members[slot].name.view());
-  return out;
+cli::ResolvedTask resolve_among(const serf::Members& members, std::string_view name,
+                                std::span<const admin::Server> servers) {
+  std::vector<std::string_view> alive;
+  for (const Slot slot : members.slots()) {
+    if (members[slot].status == serf::Status::kAlive) alive.push_back(members[slot].name.view());
+  }
+  return cli::resolve_task(name, member_names(members), servers, alive);
 }
 
 }  // namespace shoal::app

@@ -2,18 +2,20 @@
 // force-leave and user events.
 #pragma once
 
+#include <span>
 #include <string_view>
-#include <vector>
 
 #include "admin/api_dispatcher.h"
 #include "app/control/haproxy_directory.h"
 #include "app/gossip/gossip_driver.h"
+#include "cli/tasks/task_names.h"
 
 namespace shoal::app {
 
 void handle_membership(admin::ApiDispatcher& api, GossipDriver& gossip, HaproxyDirectory& haproxies);
 
-/// The returned views are valid until the member list changes.
-[[nodiscard]] std::vector<std::string_view> member_names(const serf::Members& members);
+/// Calls cli::resolve_task with the names of these members.
+[[nodiscard]] cli::ResolvedTask resolve_among(const serf::Members& members, std::string_view name,
+                                              std::span<const admin::Server> servers);
 
 }  // namespace shoal::app

@@ -49,7 +49,7 @@ void SteerApi::steer(const admin::SteerRequest& request, admin::ApiReply reply) 
       if (config_.role == config::Role::kTask) own.node = gossip_.node().name();
       servers.push_back(std::move(own));
     }
-    const cli::ResolvedTask task = cli::resolve_task(command.name, member_names(gossip_.members()), servers);
+    const cli::ResolvedTask task = resolve_among(gossip_.members(), command.name, servers);
     if (!task.node.empty()) return steer_node(reply, task.node, wish);
     std::string error = task.http_status == 404 ? cli::etcd_server_error(command, servers) : "";
     if (error.empty() && !gossip_.is_on()) {

@@ -11,6 +11,7 @@
 #include "cli/share/share_answer.h"
 #include "cli/tasks/task_names.h"
 #include "config/text.h"
+#include "config/unit_names.h"
 #include "share/rule.h"
 
 namespace shoal::cli {
@@ -28,12 +29,10 @@ bool can_be_chosen(const SteerOptions& command, const admin::Member& member) {
 /// Adds the task called `name` to `out`, or adds an error if there is no such task.
 void choose_by_name(const SteerOptions& command, const std::string& name, const std::vector<admin::Member>& members,
                     const std::vector<admin::Server>& servers, TaskChoice& out) {
-  std::vector<std::string_view> nodes;
-  nodes.reserve(members.size());
-  for (const admin::Member& member : members) nodes.push_back(member.name);
-  const ResolvedTask task = resolve_task(name, nodes, servers);
+  const ResolvedTask task = resolve_member(name, members, servers);
   const auto is_of_backend = [&name](const admin::Server& server) { return server.pool == name; };
-  if (task.node.empty() && command.wish == "renew" && std::any_of(servers.begin(), servers.end(), is_of_backend)) {
+  if (task.http_status == 404 && command.wish == "renew" &&
+      std::any_of(servers.begin(), servers.end(), is_of_backend)) {
     out.errors.push_back(plain_text(name + " is a backend; `shoal renew --backend " + name + "` renews its tasks"));
     return;
   }
@@ -256,7 +255,9 @@ std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<
     // task lists only its own servers, so we cannot tell whether the backend would become empty.
     const bool is_known = server.told_by != admin::ServerSource::kUnknown &&
                           (server.told_by != admin::ServerSource::kEtcd || !server.node.empty());
-    if (!is_named(server.node) && !is_named(server.server) && !is_named(server.pool + "/" + server.server)) {
+    const auto is_its_unit = [&server](const std::string& name) { return config::is_unit_of_node(name, server.node); };
+    if (!is_named(server.node) && !is_named(server.server) && !is_named(server.pool + "/" + server.server) &&
+        std::none_of(names.begin(), names.end(), is_its_unit)) {
       served.insert(server.pool);
     } else if (is_known) {
       leaving[server.pool].insert(server.node);

@@ -38,8 +38,8 @@ struct TaskChoice {
                                                      const TaskTable& table, const admin::ShareAnswer& shares);
 
 /// Returns the backends that would have no server left if `names` were taken out of rotation, each with the tasks that
-/// it would lose. `names` holds node names or server names, and must be sorted. Finds nothing if `servers` was reported
-/// by a task, which lists only its own servers.
+/// it would lose. `names` holds the names of nodes, units or servers, and must be sorted. Finds nothing if `servers`
+/// was reported by a task, which lists only its own servers.
 [[nodiscard]] std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,
                                                                             const std::vector<std::string>& names);
 /// Returns one warning for each backend that emptied_backends() finds. A warning suggests `shoal ready` unless the

@@ -1,11 +1,13 @@
 #include "cli/tasks/task_names.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 
 #include "base/ascii.h"
 #include "cli/tasks/task_table.h"
 #include "config/text.h"
+#include "config/unit_names.h"
 
 namespace shoal::cli {
 namespace {
@@ -31,6 +33,20 @@ ResolvedTask unknown_task(std::string_view name, std::vector<std::string_view> k
   }
   known.insert(known.end(), server_names.begin(), server_names.end());
   return {{}, 404, unknown_name_error(name, known)};
+}
+
+/// Returns nullopt if none of the `nodes` is a task of a unit with this name.
+std::optional<ResolvedTask> task_of_unit(std::string_view name, const std::vector<std::string_view>& nodes) {
+  std::set<std::string_view> found;
+  for (const std::string_view node : nodes) {
+    if (config::is_unit_of_node(name, node)) found.insert(node);
+  }
+  if (found.empty()) return std::nullopt;
+  std::string list;
+  for (const std::string_view node : found) list.append(list.empty() ? "" : ", ").append(node);
+  if (found.size() == 1) return ResolvedTask{list, 200, {}};
+  return ResolvedTask{
+      {}, 409, "several tasks have the unit " + config::in_quotes(name) + "; name one of them: " + list};
 }
 
 /// Formats the command for the user to paste into a shell. A node name with special characters is replaced by "NODE".
@@ -73,7 +89,7 @@ std::string unknown_name_error(std::string_view name, const std::vector<std::str
 }
 
 ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_view>& nodes,
-                          std::span<const admin::Server> servers) {
+                          std::span<const admin::Server> servers, const std::vector<std::string_view>& alive) {
   if (std::find(nodes.begin(), nodes.end(), name) != nodes.end()) return {std::string(name), 200, {}};
   std::set<std::string> owners;  // An empty name stands for a task that is known only from etcd.
   bool may_differ = false;
@@ -83,7 +99,13 @@ ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_v
     if (!server.node.empty() || !server.key.empty()) owners.insert(server.node);
     may_differ = may_differ || (server.proxies > 1 && is_template_slot(server));
   }
-  if (owners.empty()) return unknown_task(name, nodes, servers);
+  if (owners.empty()) {
+    if (std::optional<ResolvedTask> task = task_of_unit(name, alive)) return *task;
+    const auto is_of_unit = [name](std::string_view node) { return config::is_unit_of_node(name, node); };
+    // The caller reports that this task does not run.
+    const auto former = std::find_if(nodes.rbegin(), nodes.rend(), is_of_unit);
+    return former != nodes.rend() ? ResolvedTask{std::string(*former), 200, {}} : unknown_task(name, nodes, servers);
+  }
   const std::string subject = "the server " + config::in_quotes(name);
   std::string list;
   for (const std::string& owner : owners) list.append(list.empty() ? "" : ", ").append(owner);
@@ -96,6 +118,17 @@ ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_v
                 list + ")"};
   }
   return {list, 200, {}};
+}
+
+ResolvedTask resolve_member(std::string_view name, const std::vector<admin::Member>& members,
+                            std::span<const admin::Server> servers) {
+  std::vector<std::string_view> nodes;
+  std::vector<std::string_view> alive;
+  for (const admin::Member& member : members) {
+    nodes.push_back(member.name);
+    if (member.status == admin::MemberState::kAlive) alive.push_back(member.name);
+  }
+  return resolve_task(name, nodes, servers, alive);
 }
 
 std::string etcd_server_error(const SteerCommand& command, std::span<const admin::Server> servers) {

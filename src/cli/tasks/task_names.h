@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/api.h"
 #include "admin/servers.h"
 
 namespace shoal::cli {
@@ -26,10 +27,14 @@ struct ResolvedTask {
   std::string error;
 };
 
-/// Finds the task with the given node name or HAProxy server name. Node names take precedence, so that every task has
-/// one name that always works. `servers` may combine the lists of several sidecars.
+/// Finds the task with the given node name, HAProxy server name or unit's name (config/unit_names.h), in this order, so
+/// that every task has one name that always works. `servers` may combine the lists of several sidecars. `alive` lists
+/// those of the `nodes` that run. They take precedence over the tasks that a unit had before its restarts.
 [[nodiscard]] ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_view>& nodes,
-                                        std::span<const admin::Server> servers);
+                                        std::span<const admin::Server> servers,
+                                        const std::vector<std::string_view>& alive = {});
+[[nodiscard]] ResolvedTask resolve_member(std::string_view name, const std::vector<admin::Member>& members,
+                                          std::span<const admin::Server> servers);
 
 /// A SteerCommand is an operator's command as it was typed, for quoting in error messages.
 struct SteerCommand {

@@ -38,6 +38,25 @@ ResolvedTask resolve_in_example(std::string_view name) {
   return resolve_task(name, {"api", "web", "web one", "shoal-4"}, servers);
 }
 
+TEST_CASE("a unit's name resolves to its running task, and never to that of a unit with a similar name") {
+  const std::vector<std::string_view> alive = {
+      "api.vm-11111", "api-2.vm-22222", "api.v2.vm-33333", "web.one-44444", "web.two-55555", "db.vm-66666",
+      "db",           "cron.vm-7777",   "node-vm-8888a"};
+  std::vector<std::string_view> nodes = alive;
+  nodes.insert(nodes.end(), {"api.vm-00000", "old.vm-99999"});
+  const auto resolve = [&](std::string_view name) { return resolve_task(name, nodes, {}, alive); };
+  for (const char* name : {"api", "api.vm", "shoal-task@api", "shoal-task@api.service"}) {
+    CHECK(resolve(name).node == "api.vm-11111");
+  }
+  CHECK(resolve("api.v2").node == "api.v2.vm-33333");
+  CHECK(resolve("web.two").node == "web.two-55555");
+  CHECK(resolve("db").node == "db");
+  CHECK(resolve("old").node == "old.vm-99999");
+  CHECK(resolve("web").http_status == 409);
+  CHECK(resolve("web").error.ends_with("web.one-44444, web.two-55555"));
+  for (const char* name : {"ap", "cron", "node", "node-vm", "shoal-task@", ""}) CHECK(resolve(name).http_status == 404);
+}
+
 TEST_CASE("the exact name of a node or a server resolves to its task") {
   const std::vector<std::pair<std::string, std::string>> cases = {
       {"api", "api"},

@@ -648,3 +648,14 @@ TEST_CASE("settings of a health check that is off are said to have no effect") {
 }
 
 }  // namespace load_test
+
+TEST_CASE("a task in the shipped unit is named after it, unless node.name is set or HAProxy would refuse the name") {
+  const auto name_in = [](const std::string& unit, std::optional<std::string> file = std::nullopt) {
+    return good(Run{.file = std::move(file), .variables = {"SHOAL_UNIT_NAME=" + unit}}).node.name;
+  };
+  CHECK(name_in("shoal-task@api.service") == "api.host-7-0abcd");
+  CHECK(name_in("shoal-task@app.example.com.service") == "app.example.com.host-7-0abcd");
+  CHECK(name_in("shoal-task@api.service", "node.name = 'mine'") == "mine");
+  CHECK(name_in("shoal-task@a\\x2db.service") == "node-host-7-0abcd");
+  CHECK(name_in("shoal-task@" + std::string(61, 'a') + ".service") == "node-host-7-0abcd");
+}
