@@ -519,8 +519,23 @@ class Loader {
     }
   }
 
+  /// Refuses each of the worker's commands, and its variables, if `has_it` is true of one of their words.
+  void refuse_placeholder(bool (*has_it)(std::string_view word), std::string_view what) {
+    for (const char* key :
+         {"worker.command", "worker.before", "worker.env", "worker.ready_command", "worker.health_command"}) {
+      const Given* const value = value_of(key);
+      if (value != nullptr && std::any_of(value->words.begin(), value->words.end(), has_it)) error(*value, what);
+    }
+  }
+
   void check_task() {
     if (out_.config.role != Role::kTask) return;
+    // A command that only checks the settings runs outside the unit, and lacks the variable.
+    if (sources_.role_needed && state_directory_in(sources_.environment).empty()) {
+      refuse_placeholder(&names_state_directory,
+                         "has {state_directory}, but the variable STATE_DIRECTORY is not set; set it to the "
+                         "directory for the worker's data, as the unit shoal-task@NAME does");
+    }
     const bool attaches = value_of("task.attach") != nullptr;
     if (value_of("worker.command") == nullptr && !attaches) {
       constexpr std::string_view kWhat =

@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "base/check.h"
+#include "base/variables.h"
 #include "config/services.h"
 
 namespace shoal::config {
@@ -24,6 +25,7 @@ std::string_view leading_placeholder(std::string_view text) {
 
 constexpr std::string_view kPortOf = "{port_";
 constexpr std::string_view kFdOf = "{fd_";
+constexpr std::string_view kStateDirectory = "{state_directory}";
 
 /// "grpc" of {port_grpc} and {fd_grpc}; empty for all others.
 std::string_view service_in(std::string_view placeholder) {
@@ -40,7 +42,16 @@ bool is_fd(std::string_view placeholder) {
 }
 
 bool is_known(std::string_view placeholder) {
-  return placeholder == "{addr}" || placeholder == "{port}" || is_fd(placeholder) || !service_in(placeholder).empty();
+  return placeholder == "{addr}" || placeholder == "{port}" || placeholder == kStateDirectory || is_fd(placeholder) ||
+         !service_in(placeholder).empty();
+}
+
+bool has_placeholder(std::string_view word, bool (*is_wanted)(std::string_view placeholder)) {
+  while (!word.empty()) {
+    if (is_wanted(leading_placeholder(word))) return true;
+    word.remove_prefix(word.substr(0, 2) == "{{" ? 2 : 1);
+  }
+  return false;
 }
 
 bool same_name(std::string_view a, std::string_view b) { return name_in_variables(a) == name_in_variables(b); }
@@ -71,13 +82,15 @@ std::string_view placeholder_without_service(std::string_view word, std::span<co
   return {};
 }
 
-bool names_fd(std::string_view word) {
-  while (!word.empty()) {
-    const std::string_view placeholder = leading_placeholder(word);
-    if (is_fd(placeholder)) return true;
-    word.remove_prefix(word.substr(0, 2) == "{{" ? 2 : 1);
-  }
-  return false;
+bool names_fd(std::string_view word) { return has_placeholder(word, &is_fd); }
+
+bool names_state_directory(std::string_view word) {
+  return has_placeholder(word, [](std::string_view placeholder) { return placeholder == kStateDirectory; });
+}
+
+std::string_view state_directory_in(std::span<const std::string> variables) {
+  const std::string_view directories = variable_in(variables, "STATE_DIRECTORY");
+  return directories.substr(0, directories.find(':'));
 }
 
 bool names_port_to_bind(std::string_view word) {
@@ -114,6 +127,8 @@ std::string fill_placeholders(std::string_view word, const PlaceholderValues& va
                                                        [name](const auto& s) { return same_name(s.name, name); });
       if (placeholder == "{addr}") {
         out += values.addr;
+      } else if (placeholder == kStateDirectory) {
+        out += values.state_directory;
       } else {
         out += std::to_string(is_fd(placeholder) ? service->fd : int{service->port});
       }

@@ -1,5 +1,6 @@
 // {addr}, {port} and {fd} (or {fdport}) in the words of worker.command; `{{` is a brace. A brace that begins no {word}
 // is itself, so that `awk '{ print }'` and JSON pass unharmed. Of a service with a name: {port_grpc} and {fd_grpc}.
+// {state_directory} is the worker's directory for data.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +20,11 @@ struct PlaceholderValues {
   };
   std::string_view addr;              // The address that peers reach.
   std::span<const Service> services;  // At least one; {port} and {fd} are the first one's.
+  std::string_view state_directory{};
 };
+
+/// Returns the first directory in the variable STATE_DIRECTORY, which systemd sets, or "".
+[[nodiscard]] std::string_view state_directory_in(std::span<const std::string> variables);
 
 /// The first {word} that is none of these, braces included; empty when all is well. Any service may be named.
 [[nodiscard]] std::string_view unknown_placeholder(std::string_view word);
@@ -28,6 +33,7 @@ struct PlaceholderValues {
 
 /// Whether {fd} stands in it, and would be filled in.
 [[nodiscard]] bool names_fd(std::string_view word);
+[[nodiscard]] bool names_state_directory(std::string_view word);
 
 /// Whether {port} stands in it as a server is told what to bind: `{port}`, `--port={port}`, `0.0.0.0:{port}`,
 /// `sh -c "server -p {port}"`; not as a part of a name, as in `web-{port}.pid`.

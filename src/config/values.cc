@@ -338,7 +338,7 @@ std::string check_command(const std::vector<std::string>& words) {
     const std::string_view unknown = unknown_placeholder(word);
     if (unknown.empty()) continue;
     return "has the placeholder " + std::string(unknown) +
-           ", which is not one of {addr}, {port}, {fd}; for a literal brace write {{";
+           ", which is not one of {addr}, {port}, {fd}, {state_directory}; for a literal brace write {{";
   }
   return {};
 }

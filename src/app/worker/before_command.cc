@@ -67,11 +67,8 @@ shoal::Result<pid_t> BeforeCommand::spawn(const config::Worker& launch, std::spa
   around.output_is_read = launch.log == config::WorkerLog::kWrap;
   if (!output_) output_.emplace(loop_, launch.log, log_, 1);
   const WorkerOutput::Ends ends = output_->open();
-  const AddressText address = to_text(advertised);
   reactor::SpawnOptions options;
-  for (const std::string& word : launch.before) {
-    options.argv.push_back(config::fill_placeholders(word, {address.view(), context.services}));
-  }
+  options.argv = context.filled(launch.before);
   options.env = task::worker_environment(around);
   options.directory = launch.dir;
   options.stdout_fd = ends.out.get();

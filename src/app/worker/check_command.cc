@@ -41,9 +41,8 @@ task::WorkerSurroundings CheckContext::describe(const config::Config& config, st
   around.parent_environment = inherited_entries;
   around.directory = directory;
   const AddressText address_text = to_text(address);
-  for (const std::string& variable : variables) {
-    around.own_variables.push_back(config::fill_variable(variable, {address_text.view(), services}));
-  }
+  const config::PlaceholderValues values{address_text.view(), services, config::state_directory_in(inherited)};
+  for (const std::string& variable : variables) around.own_variables.push_back(config::fill_variable(variable, values));
   // A check command does not get the listening socket. Nor does it get NOTIFY_SOCKET, so that it cannot send READY=1 in
   // the worker's name.
   around.socket_is_passed = false;
@@ -51,6 +50,14 @@ task::WorkerSurroundings CheckContext::describe(const config::Config& config, st
   environment = task::worker_environment(around);
   std::erase_if(environment, [](const std::string& variable) { return variable.starts_with("MAINPID="); });
   return around;
+}
+
+std::vector<std::string> CheckContext::filled(const std::vector<std::string>& command) const {
+  const AddressText address = to_text(advertised);
+  const config::PlaceholderValues values{address.view(), services, config::state_directory_in(inherited)};
+  std::vector<std::string> out = command;
+  for (std::string& word : out) word = config::fill_placeholders(word, values);
+  return out;
 }
 
 void CheckContext::aim(WorkerProbe& probe, const config::Check& check, std::size_t service) const {
@@ -88,11 +95,8 @@ void CheckCommand::run(pid_t worker) {
   end();
   // Do not let processes pile up if SIGKILL cannot end them, for example on a hung file system.
   if (process_.has_child()) return fail_soon(Result::kFailed, "the previous run of the command has not finished");
-  const AddressText address = to_text(context_.advertised);
   reactor::SpawnOptions options;
-  for (const std::string& word : argv_) {
-    options.argv.push_back(config::fill_placeholders(word, {address.view(), context_.services}));
-  }
+  options.argv = context_.filled(argv_);
   options.env = context_.environment;
   options.directory = context_.directory;
   if (worker != 0) options.env.push_back("MAINPID=" + std::to_string(worker));

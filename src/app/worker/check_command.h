@@ -38,6 +38,8 @@ struct CheckContext {
   /// `environment` was built, so that the caller can build the worker's environment from them too.
   task::WorkerSurroundings describe(const config::Config& config, std::span<const ServiceSocket> sockets,
                                     const IpAddress& address);
+  /// Returns the command with its placeholders filled in. REQUIRES: describe() has been called.
+  [[nodiscard]] std::vector<std::string> filled(const std::vector<std::string>& command) const;
   /// Points `probe` at the listener of `service`. If `check` names another service or port, that takes precedence.
   /// The probe uses TLS if its port belongs to a service that speaks TLS.
   void aim(WorkerProbe& probe, const config::Check& check, std::size_t service) const;

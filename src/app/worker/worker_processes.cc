@@ -7,7 +7,6 @@
 #include <cerrno>
 #include <csignal>
 
-#include "config/placeholders.h"
 #include "config/worker_socket.h"
 #include "reactor/process/process_info.h"
 #include "reactor/process/worker_sockets.h"
@@ -95,17 +94,13 @@ std::string WorkerProcesses::unused_notify_socket() {
 }
 
 reactor::SpawnOptions WorkerProcesses::spawn_options(const GenerationPorts& ports) {
-  const AddressText addr = to_text(new_checks_.advertised);
   reactor::SpawnOptions options;
   task::WorkerSurroundings around = new_checks_.describe(config_, ports.given, new_checks_.advertised);
   for (const ServiceSocket& service : ports.given) {
     if (service.is_passed()) options.pass_fds.push_back(service.listener());
   }
-  const config::PlaceholderValues values{addr.view(), new_checks_.services};
   around.notify_socket = unused_notify_socket();
-  for (const std::string& word : launch_.command) {
-    options.argv.push_back(config::fill_placeholders(word, values));
-  }
+  options.argv = new_checks_.filled(launch_.command);
   around.socket_is_passed = ports.given.front().is_passed();
   if (ports.offered) {
     around.offered_port = ports.offered->bound().port;

@@ -8,6 +8,7 @@ from rig.cli.commands import ask, begin, end, run, said
 from rig.core.processes import has_ended
 from rig.probation import Site, reload
 from rig.releases import Releases, crash, status_of
+from rig.unit_reload import variables_of_worker
 
 QUICK = {"worker": {"probation": "0s"}}
 MIGRATE = ["./migrate"]
@@ -164,3 +165,16 @@ def test_a_new_worker_that_is_not_ready_in_time_gets_sigterm(scene):
     web.hold.touch()
     run(task, "renew", 1, ["was not ready after 3s"])
     wait_until(lambda: os.path.exists(told), 10, "SIGTERM")
+
+
+@test(seconds=60)
+def test_the_directory_for_data_is_filled_into_commands_and_variables_or_its_absence_is_an_error(scene):
+    web = releases_of(scene)
+    data = pathlib.Path(scene.path("data"))
+    task = web.task("{state_directory}/plan", before=["cp", "-r", ".", "{state_directory}"],
+                    env={"DATABASE": "{state_directory}/db"})
+    task.start(wait=False)
+    check(task.program.wait(20) == 78 and task.log.find("STATE_DIRECTORY is not set"), "it starts without the variable")
+    task.env["STATE_DIRECTORY"] = f"{data}:/another"
+    web.site.proxy.wait_serving(task.start())
+    check(variables_of_worker(task)["DATABASE"] == f"{data}/db", "the variable")
