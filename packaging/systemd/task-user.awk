@@ -14,11 +14,16 @@ function write(path, text) {
   close(path)
 }
 
-# A unit's name never has a quotation mark.
-function hash_of(name,    command, line) {
-  command = "printf %s '" name "' | sha256sum"
-  if ((command | getline line) <= 0) exit 1
+function output_of(command,    line) {
+  command | getline line
   close(command)
+  return line
+}
+
+# A unit's name never has a quotation mark.
+function hash_of(name,    line) {
+  line = output_of("printf %s '" name "' | sha256sum")
+  if (line == "") exit 1
   return substr(line, 1, 25)
 }
 
@@ -52,7 +57,82 @@ function other_files_of(unit,    paths, count, i, text) {
 # Returns true if the administrator has given the setting, even with an empty value.
 function is_set(unit, setting) { return files[unit] ~ ("\n[ \t]*" setting "[ \t]*=") }
 
-function needs_user(unit) { return property[unit, "DynamicUser"] == "yes" && !has_account && !is_set(unit, "User") }
+function has_data(unit,    path) {
+  path = default_directory(name_of(unit))
+  return output_of("find /var/lib/" path "/ /var/lib/private/" path "/ -mindepth 1 -print -quit 2>/dev/null") != ""
+}
+
+function is_link_to_neighbour(unit) {
+  return output_of("readlink /etc/shoal/" name_of(unit) ".toml") ~ /^(\.\/|\/etc\/shoal\/)?[^\/]+$/
+}
+
+# Returns the lines with which the unit gets routes or a backend from elsewhere than its settings file.
+function routes_of(unit,    lines, count, i, found) {
+  count = split(files[unit] text_of("/etc/shoal/" name_of(unit) ".env"), lines, "\n")
+  for (i = 1; i <= count; i++) {
+    if (lines[i] ~ /^[ \t]*[#;]/) continue
+    if (lines[i] ~ /SHOAL_[A-Z_]*(ROUTE|BACKEND|SERVICE|TOKEN|TOKEN_FILE)[ \t]*=| --(route|backend|service|token)/) {
+      found = found lines[i] "\n"
+    }
+  }
+  return found
+}
+
+# Of the units that share a settings file, the one with the highest claim is the original, and the others are copies.
+function claim_of(unit) {
+  if (is_link_to_neighbour(unit)) return routes_of(unit) == "" ? 4 * has_data(unit) : -1
+  return 4 * has_data(unit) + 2 + (text_of("/etc/shoal/" name_of(unit) ".env") != "")
+}
+
+# Returns the directories that the unit gets unless it sets them itself.
+function default_of(unit, setting) {
+  return (unit in original) && is_set(original[unit], setting) ? property[original[unit], setting] : data[unit]
+}
+
+# A unit with other routes is another site, such as a preview, which must get neither the secrets nor the data.
+function why_no_copy(unit, first,    directories) {
+  if (routes_of(unit) != "" && routes_of(unit) != routes_of(first)) return "routes or a token"
+  if (!is_set(unit, "StateDirectory")) return has_data(unit) ? "files in /var/lib/" data[unit] : ""
+  directories = is_set(first, "StateDirectory") ? property[first, "StateDirectory"] : data[first]
+  return property[unit, "StateDirectory"] == directories ? "" : "a StateDirectory"
+}
+
+# The file `list` has a line for each settings file, with its inode and its unit.
+function find_copies(list,    line, words, unit, identity, sharers, first, claim, other) {
+  while ((getline line <list) > 0) {
+    split(line, words, " ")
+    if (!(words[2] in by_id)) continue
+    identity[by_id[words[2]]] = words[1]
+    sharers[words[1]]++
+  }
+  for (unit in identity) {
+    if (sharers[identity[unit]] < 2) continue
+    claim[unit] = claim_of(unit)
+    other = identity[unit] in first ? first[identity[unit]] : unit
+    if (claim[unit] > claim[other] || (claim[unit] == claim[other] && name_of(unit) <= name_of(other))) {
+      first[identity[unit]] = unit
+    }
+  }
+  for (unit in claim) {
+    other = first[identity[unit]]
+    if (other == unit) continue
+    line = why_no_copy(unit, other)
+    seen[unit] = seen[unit] "Original=" name_of(other) "\nOwn=" line "\n"
+    if (line != "") continue
+    original[unit] = other
+    data[unit] = data[other]
+  }
+}
+
+# Returns true if the administrator has chosen the user of the unit's original, but not that of the unit.
+function takes_chosen_user(unit) {
+  if (!(unit in original) || is_set(unit, "User")) return 0
+  return is_set(original[unit], "User") || property[original[unit], "DynamicUser"] == "no"
+}
+
+function needs_user(unit) {
+  return property[unit, "DynamicUser"] == "yes" && !has_account && !is_set(unit, "User") && !takes_chosen_user(unit)
+}
 
 function gets_default(unit, setting) {
   return setting ~ /^(State|Cache)/ && !is_running(unit) && !is_set(unit, setting)
@@ -63,7 +143,7 @@ function group_of(unit) { return unit in joined ? group_of(joined[unit]) : unit 
 function join(one, other) { if (group_of(one) != group_of(other)) joined[group_of(one)] = group_of(other) }
 
 function note_directories(unit, setting,    paths, count, i) {
-  count = split(gets_default(unit, setting) ? data[unit] : property[unit, setting], paths, " ")
+  count = split(gets_default(unit, setting) ? default_of(unit, setting) : property[unit, setting], paths, " ")
   for (i = 1; i <= count; i++) {
     if ((setting "/" paths[i]) in owner) join(unit, owner[setting "/" paths[i]])
     owner[setting "/" paths[i]] = unit
@@ -76,7 +156,7 @@ function rank_of(unit) {
   if (property[unit, "User"] ~ /^shoal-/ && !needs_user(unit)) return 4
   if (!needs_user(unit) || is_running(unit)) return 0
   if (property[unit, "User"] ~ /^shoal-/ && property[unit, "Job"] + 0 > 0 && size[group_of(unit)] > 1) return 3
-  return is_set(unit, "StateDirectory") ? 1 : 2
+  return is_set(unit, "StateDirectory") || (unit in original) ? 1 : 2
 }
 
 function user_of(unit,    first) {
@@ -84,13 +164,23 @@ function user_of(unit,    first) {
   return rank_of(first) >= 3 ? property[first, "User"] : default_user(name_of(first))
 }
 
+function directory_lines(unit, setting) {
+  return gets_default(unit, setting) ? setting "=" default_of(unit, setting) "\n" setting "Mode=0700\n" : ""
+}
+
 function wanted_drop_in(unit,    text) {
   text = "[Service]\n"
   if (needs_user(unit)) text = text "User=" user_of(unit) "\n"
-  if (gets_default(unit, "StateDirectory")) text = text "StateDirectory=" data[unit] "\nStateDirectoryMode=0700\n"
-  # A task with a token remembers its proxies here.
-  if (gets_default(unit, "CacheDirectory")) text = text "CacheDirectory=" data[unit] "\nCacheDirectoryMode=0700\n"
-  return text
+  if (takes_chosen_user(unit)) {
+    text = text "User=" (is_set(original[unit], "User") ? property[original[unit], "User"] : "") "\n"
+    text = text "DynamicUser=" property[original[unit], "DynamicUser"] "\n"
+  }
+  # In the cache, a task remembers its proxies and releases, and has the lock of worker.before.
+  text = text directory_lines(unit, "StateDirectory") directory_lines(unit, "CacheDirectory")
+  if (!(unit in original)) return text
+  # The later file wins, so the copy's own is named again.
+  text = text "EnvironmentFile=-/etc/shoal/" name_of(original[unit]) ".env\n"
+  return text "EnvironmentFile=-/etc/shoal/" name_of(unit) ".env\n"
 }
 
 function save(unit,    path, text) {
@@ -122,9 +212,10 @@ END {
     unit = by_id[id]
     files[unit] = other_files_of(unit)
     data[unit] = default_directory(name_of(unit))
-    split("StateDirectory CacheDirectory LogsDirectory RuntimeDirectory", settings, " ")
-    for (number in settings) note_directories(unit, settings[number])
   }
+  find_copies(ENVIRON["CONFIGURED"])
+  split("StateDirectory CacheDirectory LogsDirectory RuntimeDirectory", settings, " ")
+  for (id in by_id) for (number in settings) note_directories(by_id[id], settings[number])
   # One directory may lie inside another.
   for (path in owner) {
     for (above = path; sub(/\/[^\/]*$/, "", above);) if (above in owner) join(owner[path], owner[above])

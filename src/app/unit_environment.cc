@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "app/common/host_proxy.h"
+#include "base/words.h"
 #include "config/environment_file.h"
 #include "config/limits.h"
 #include "reactor/fs/directory.h"
@@ -23,6 +24,13 @@ UnitEnvironment::UnitEnvironment(const std::string& settings_file) {
   unit_ = (name == "proxy" || name == "sidecar" ? "shoal-" : "shoal-task@") + name + ".service";
   read(directory + "shoal.env");
   if (name != "shoal") read(directory + name + ".env");
+  // The script task-user gives a copy of another unit that unit's variables, and then its own again.
+  const Result<std::string> drop_in =
+      reactor::read_file("/run/systemd/system/" + unit_ + ".d/00-shoal-user.conf", config::kFileBytesMax);
+  for (std::string_view rest = drop_in.ok() ? std::string_view(drop_in.value()) : ""; !rest.empty();) {
+    std::string_view line = take_until(rest, '\n');
+    if (take_until(line, '-') == "EnvironmentFile=") read(std::string(line));
+  }
 }
 
 void UnitEnvironment::read(const std::string& path) {

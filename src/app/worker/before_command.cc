@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "app/worker/check_command.h"
+#include "base/variables.h"
 #include "config/values.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
@@ -17,6 +18,8 @@ namespace {
 
 // Once the command has exited, its process group is checked this often, because its other members are not watched.
 constexpr Duration kBeforeGroupPoll = 20ms;
+// A lock that another task holds is tried this often, which adds little to a migration of a second or more.
+constexpr Duration kBeforeLockPoll = 100ms;
 
 }  // namespace
 
@@ -38,19 +41,51 @@ void BeforeCommand::start(const config::Worker& launch, std::span<const ServiceS
   is_running_ = true;
   started_at_ = loop_.now();
   limit_ = launch.before_timeout;
-  const shoal::Result<pid_t> spawned = spawn(launch, sockets, advertised);
+  waiting_ = Waiting{launch, {sockets.begin(), sockets.end()}, advertised};
+  start_when_free();
+  if (waiting_) log_.log().info("worker.before waits until another unit's has ended");
+}
+
+bool BeforeCommand::take_lock() {
+  if (variable_in(config_.worker.inherited, "CACHE_DIRECTORY").empty()) return true;
+  shoal::Result<void> locked = reactor::make_directories(config_.trust.cache_dir, 0700);
+  if (locked.ok()) locked = lock_.open(config_.trust.cache_dir + "/before.lock", 0600);
+  if (locked.ok()) return true;
+  if (locked.error().code == EWOULDBLOCK) return false;
+  // A full disk must not keep an application from starting.
+  log_.log().warn("worker.before runs without its lock",
+                  {{"reason", locked.error().message}, {"fix", "make the unit's CacheDirectory writable"}});
+  return true;
+}
+
+void BeforeCommand::fail_soon(Result result) {
+  waiting_.reset();
+  not_started_ = std::move(result);
+  timer_.at(loop_.now());
+}
+
+void BeforeCommand::start_when_free() {
+  if (!waiting_) return;
+  const Duration left = started_at_ + limit_ - loop_.now();
+  if (left <= Duration{}) {
+    return fail_soon({EX_TEMPFAIL, "worker.before has waited " + config::duration_text(limit_) + " for another unit's",
+                      "try again when that has ended, or raise worker.before_timeout"});
+  }
+  if (!take_lock()) return timer_.at(loop_.now() + kBeforeLockPoll);
+  const Waiting run = std::move(*waiting_);
+  waiting_.reset();
+  const shoal::Result<pid_t> spawned = spawn(run.launch, run.sockets, run.advertised);
   if (!spawned.ok()) {
-    not_started_ = {reactor::exec_exit_code(spawned.error()),
-                    "worker.before could not be started: " + spawned.error().message};
-    return timer_.at(loop_.now());
+    return fail_soon(
+        {reactor::exec_exit_code(spawned.error()), "worker.before could not be started: " + spawned.error().message});
   }
   pid_ = spawned.value();
   reactor::set_separate_group(pid_);  // A port that the command opens must never be taken for the worker's.
   child_.watch(pid());
   output_->started(pid());
-  run_.start(loop_.now(), limit_);
+  run_.start(loop_.now(), left);
   timer_.at(run_.next_deadline());
-  log_.log().info("worker.before started", {{"pid", pid()}, {"command", launch.before[0]}});
+  log_.log().info("worker.before started", {{"pid", pid()}, {"command", run.launch.before[0]}});
 }
 
 shoal::Result<pid_t> BeforeCommand::spawn(const config::Worker& launch, std::span<const ServiceSocket> sockets,
@@ -78,6 +113,7 @@ shoal::Result<pid_t> BeforeCommand::spawn(const config::Worker& launch, std::spa
 }
 
 void BeforeCommand::stop() {
+  if (waiting_) return fail_soon({EX_TEMPFAIL, "worker.before has not run, because the task stops"});
   if (!run_.is_over()) send(run_.stop(loop_.now()));
 }
 
@@ -98,6 +134,7 @@ void BeforeCommand::send(int signal) {
 }
 
 void BeforeCommand::on_timer() {
+  if (waiting_) return start_when_free();
   if (not_started_) return report(*std::exchange(not_started_, std::nullopt));
   const auto group = reactor::signal_group(pid(), 0);
   if (child_.pid() == 0 && !group.ok() && group.error().code == ESRCH) run_.on_gone();
@@ -125,6 +162,7 @@ BeforeCommand::Result BeforeCommand::result_of_run() {
 
 void BeforeCommand::report(const Result& result) {
   is_running_ = false;
+  lock_.close();
   pid_ = 0;
   reactor::set_separate_group(0);
   child_.cancel();

@@ -178,3 +178,22 @@ def test_the_directory_for_data_is_filled_into_commands_and_variables_or_its_abs
     task.env["STATE_DIRECTORY"] = f"{data}:/another"
     web.site.proxy.wait_serving(task.start())
     check(variables_of_worker(task)["DATABASE"] == f"{data}/db", "the variable")
+
+
+@test(seconds=90)
+def test_units_with_one_cache_directory_run_before_in_turn_and_the_wait_has_a_limit(scene):
+    web = releases_of(scene)
+    web.hold.touch()
+    tasks = {name: web.task(name=name, before=MIGRATE, before_timeout="2s" if name == "late" else None)
+             for name in ("first", "second", "late", "stopped")}
+    for name, task in tasks.items():
+        task.env["CACHE_DIRECTORY"] = scene.path("cache")
+        task.start(wait=False)
+        event = "worker.before started" if name == "first" else "worker.before waits"
+        wait_until(lambda task=task, event=event: task.log.find(event), 20, f"{name}: {event}")
+    check(tasks["late"].program.wait(20) == 75 and tasks["late"].log.find("has waited 2s"), "the wait has no limit")
+    tasks["stopped"].stop(10)
+    check(web.runs() == ["v1"], f"worker.before has run in {web.runs()}")
+    web.hold.unlink()
+    web.site.expect("first v1", "second v1")
+    check(web.runs() == ["v1", "v1"], f"worker.before has run in {web.runs()}")

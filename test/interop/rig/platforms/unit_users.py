@@ -165,6 +165,37 @@ def keep_data(services):
           "a task named proxy does not get a directory apart from the proxy's")
 
 
+def link_copies(services):
+    """Links three settings files to that of `shop`. Only one of these units is a copy of it."""
+    machine, data = services.machine, "/var/lib/shoal-tasks/shop"
+    for name in ("shop", "preview", "veteran"):
+        services.add(name)
+    services.systemctl("start", "shop", "veteran")
+    services.systemctl("stop", "veteran")
+    machine.run("cd /etc/shoal && ln -sf shop.env veteran.env && echo NUMBER=2 >shop-2.env && "
+                "for name in shop-2 preview veteran; do ln -sf shop.toml $name.toml; done")
+    services.hosts["shop-2"] = services.hosts["veteran"] = services.hosts["shop"]
+    services.systemctl("start", "shop-2", "preview", "veteran")
+    check(services.directory("shop-2") == data and services.uid("shop-2") == services.uid("shop"), "the copy is apart")
+    variables = services.readable_by("shop-2", "shop-2")
+    check("of-shop" in variables and "NUMBER=2" in variables, "the copy lacks the secrets, or its own variables")
+    check("shop.env" in machine.says("shoal config check -o json -c /etc/shoal/shop-2.toml"), "the check lacks them")
+    for name, own in (("preview", "routes or a token"), ("veteran", "files in /var/lib/shoal-tasks/veteran")):
+        check(services.directory(name) == f"/var/lib/shoal-tasks/{name}", f"{name} has lost its directory")
+        check(services.uid(name) != services.uid("shop"), f"{name} has the user of shop")
+        wait_until(lambda name=name, own=own: own in machine.says(f"journalctl -u shoal-task@{name}"), 10, "a warning")
+    machine.run(f"! grep -qz of-shop /proc/{services.pid('preview')}/environ")
+
+    services.systemctl("stop", "shop", "shop-2", "preview", "veteran")
+    machine.run("rm /etc/shoal/veteran.*")
+    services.edit("shop", "User=app\nDynamicUser=no\nStateDirectory=shop")
+    machine.run("systemctl daemon-reload")
+    services.systemctl("start", "shop-2", "shop")
+    check(services.directory("shop-2") == "/var/lib/shop" and services.uid("shop-2") == machine.says("id -u app"),
+          "the copy does not follow the drop-in of shop")
+    services.systemctl("stop", "shop", "shop-2")
+
+
 def refuse_start_without_user(services):
     machine = services.machine
     services.add("late")
@@ -208,6 +239,8 @@ def check_units(machine, package, folder):
     yield "gives each task a user and a directory of its own, whatever its name"
     keep_data(services)
     yield "keeps a task's data when its user changes, and leaves the choice to a drop-in that names a directory"
+    link_copies(services)
+    yield "gives a copy of a unit that unit's user, data and secrets, unless it has data or routes of its own"
     refuse_start_without_user(services)
     yield "does not start a task whose user could not be chosen, and tries again"
     keep_secrets_apart(services)
