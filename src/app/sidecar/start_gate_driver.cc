@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/no_backend.h"
 #include "base/words.h"
 
 namespace shoal::app {
@@ -74,6 +75,7 @@ std::vector<status::ReportedTask> StartGateDriver::reported_tasks() const {
     const auto tag = [&member](std::string_view name) { return wire::tag_value(member.meta(), name); };
     if (member.status != serf::Status::kAlive || member.role() != MemberRole::kTask) continue;
     if (tag("state") != "ready" || !tag(announce::kWishTag).empty() || is_revoked(member.name.view())) continue;
+    if (tag(admin::kBackendsTag) == kNoBackend) continue;
     const std::uint32_t id = registry.find(member.name.view());
     if (id != sidecar::Registry::kNone && registry[id].announcement.exists() && !registry[id].is_remembered()) continue;
     std::string_view backends = tag(admin::kBackendsTag).empty() ? admin::kDefaultBackend : tag(admin::kBackendsTag);

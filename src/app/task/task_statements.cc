@@ -7,6 +7,7 @@ namespace shoal::app {
 TaskStatements::TaskStatements(const TaskParts& task) : task_(task), worker_id_base_(reactor::entropy_u64()) {}
 
 void TaskStatements::say(std::size_t service) {
+  if (task_.config.task.is_portless) return;
   // A new worker may start to accept connections for the other services a little later than for service 0. Until it
   // does, leave their announced state unchanged.
   if (service > 0 && !accepts_at(service)) return;

@@ -101,6 +101,7 @@ TaskReason why_no_server(const std::string& name, const std::vector<admin::Membe
   if (member->task_state() == admin::TaskState::kStarting)
     return {"its worker is not ready yet; run `shoal doctor` on the task's host"};
   if (member->task_state() == admin::TaskState::kUnhealthy) return {"its worker is unhealthy; the task's log says why"};
+  if (has_no_port(*member)) return {"its worker runs, and has no port (task.listen is off)"};
   if (is_without_gossip(members)) return {kRegisteredInEtcd, true};
   return {"it is stopping, or its announcement has not been confirmed; run `shoal status` on the task's host"};
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/no_backend.h"
 #include "cli/control_text.h"
 
 namespace shoal::cli {
@@ -118,6 +119,7 @@ void add_task(const admin::TaskStatus& t, Rows& rows) {
     rows.push_back({"  cost", guess.cost.empty() ? "none" : plain_text(guess.cost)});
     rows.push_back({"  to settle it", plain_text(guess.fix)});
   }
+  if (t.pool == kNoBackend) return rows.push_back({"service", "none, because task.listen is off"});
   const std::string proxies = number(t.proxies_in_rotation) + (t.proxies_in_rotation == 1 ? " HAProxy" : " HAProxies");
   if (has_services(t)) {
     rows.push_back({rotation_label(t), proxies + ", in all its backends"});
@@ -136,7 +138,7 @@ void add_task(const admin::TaskStatus& t, Rows& rows) {
 }
 
 std::string sidecars_text(const admin::TaskStatus& t) {
-  if (t.sidecars.empty()) return t.etcd ? "" : "\nno proxy or sidecar is known\n";
+  if (t.sidecars.empty()) return t.etcd || t.pool == kNoBackend ? "" : "\nno proxy or sidecar is known\n";
   Rows rows = {{"SIDECAR", "MEMBER", "ANSWER", "HAPROXIES", "ANSWERED", "SERVER OR REASON"}};
   if (has_services(t)) rows[0].insert(rows[0].begin() + 1, "BACKEND");
   const std::size_t shown = std::min(t.sidecars.size(), kRowsShown);

@@ -1,5 +1,8 @@
 #include "cli/tasks/task_table.h"
 
+#include "base/no_backend.h"
+#include "cli/control_text.h"
+
 namespace shoal::cli {
 namespace {
 
@@ -85,6 +88,8 @@ void complete_servers(std::vector<admin::Server>& servers, const std::vector<adm
     if (server.node.empty()) server.node = member->name;
   }
 }
+
+bool has_no_port(const admin::Member& member) { return tag_of(member, admin::kBackendsTag) == kNoBackend; }
 
 bool is_living_task(const admin::Member& member) {
   return member.status == admin::MemberState::kAlive && member.role() == MemberRole::kTask;

@@ -73,5 +73,7 @@ class TaskTable {
 void complete_servers(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members);
 
 [[nodiscard]] bool is_living_task(const admin::Member& member);
+/// Returns true if the member is a task with task.listen = "off", which never has a server.
+[[nodiscard]] bool has_no_port(const admin::Member& member);
 
 }  // namespace shoal::cli
