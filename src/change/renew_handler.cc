@@ -205,6 +205,8 @@ admin::RenewReport RenewHandler::report_on(std::uint32_t generation) const {
   admin::RenewReport report{admin::RenewState::kRunning, renewal_step_text(progress.stage)};
   if (progress.stage == task::RenewalStage::kQueued && cores_.supervisor.can_renew() && !cores_.renewer.is_exposed())
     report.reason = config_.node.local ? "asking the proxy" : "asking the sidecars";
+  if (progress.stage == task::RenewalStage::kSwitching && config_.task.is_portless)
+    report.reason = "the new worker takes over";
   if (progress.stage == task::RenewalStage::kProbation) report.probation_ms = to_ms(config_.worker.probation);
   if (cores_.supervisor.crashes() > 0) report.crashes = cores_.supervisor.crashes();
   if (const std::string obstacle = driver_.probation_obstacle(); report.probation_ms && !obstacle.empty())
@@ -276,11 +278,11 @@ void RenewHandler::on_ended(const task::RenewalProgress& progress, const status:
     log_.info("a remark on the renewal", {{"generation", progress.generation}, {"reason", remark}});
   }
   if (has_passed) {
-    report.ports = cores_.task.ports();
+    if (!config_.task.is_portless) report.ports = cores_.task.ports();
     report.probation_ms = to_ms(config_.worker.probation);
     if (cores_.supervisor.crashes() > 0) report.crashes = cores_.supervisor.crashes();
     if (config_.task.warm_up > Duration{}) report.warm_up_ms = to_ms(driver_.warm_up_left());
-    if (config_.worker.probation > Duration{} && !cores_.probation.has_seen_requests()) {
+    if (config_.worker.probation > Duration{} && !config_.task.is_portless && !cores_.probation.has_seen_requests()) {
       report.is_untested = true;
       log_.info("no request has tested the new worker", {{"generation", progress.generation}});
     }

@@ -14,6 +14,7 @@
 #include "config/local.h"
 #include "config/member_rules.h"
 #include "config/placeholders.h"
+#include "config/portless.h"
 #include "config/proxy.h"
 #include "config/server_options.h"
 #include "config/route_options.h"
@@ -491,7 +492,7 @@ class Loader {
     for (const ServiceKey& key : service_keys()) {
       const Given* const beside = value_of("task." + std::string(key.name));
       // Stored output of `config print` has this former default beside the services.
-      if (key.name == "listen" && task.listen == Endpoint{IpAddress::v4(0, 0, 0, 0), 0}) continue;
+      if (key.name == "listen" && !task.is_portless && task.listen == Endpoint{IpAddress::v4(0, 0, 0, 0), 0}) continue;
       if (is_changed(beside) && beside->setting->scope == SettingScope::kService)
         error(*beside, "conflicts with task.service, where each service has its own; move it there");
     }
@@ -553,7 +554,9 @@ class Loader {
     if (!shipped_unit().empty() && !attaches && !out_.is_given("worker.restart")) {
       out_.config.worker.restart = Restart::kOnceReady;
     }
-    if (out_.config.gossip.join.empty() && out_.config.etcd.endpoints.empty() && !out_.config.node.local) {
+    if (out_.config.task.is_portless) {
+      refuse_placeholder(&names_socket, "has {port} or {fd}, but task.listen is \"off\"; remove one of the two");
+    } else if (out_.config.gossip.join.empty() && out_.config.etcd.endpoints.empty() && !out_.config.node.local) {
       warn_unset("gossip.join",
                  "this task finds no sidecar by itself and waits until another member joins it; add --join HOST, or "
                  "--local on a single machine");
@@ -568,7 +571,11 @@ class Loader {
       value.words = {"command"};
       worker.health = WorkerHealth::kCommand;
     }
-    if (out_.config.task.attach && !out_.config.task.services.empty()) report(settle_attach(out_.config));
+    if (out_.config.task.is_portless) {
+      report(settle_portless(out_.config));
+    } else if (out_.config.task.attach && !out_.config.task.services.empty()) {
+      report(settle_attach(out_.config));
+    }
     report(settle_checks(out_.config));
   }
 

@@ -95,7 +95,7 @@ void settle_local(Loaded& loaded) {
   // configuration with errors, because its fields may be invalid.
   if (!config.node.local || !config.role || !loaded.errors.empty()) return;
   keep_gossip_local(loaded);
-  if (config.role == Role::kTask) keep_services_local(loaded);
+  if (config.role == Role::kTask && !config.task.is_portless) keep_services_local(loaded);
   if (config.http.bind && !config.http.bind->addr.is_loopback()) {
     refuse_beside_local(loaded, "http.bind", "write only the port");
   }

@@ -84,6 +84,10 @@ std::string_view placeholder_without_service(std::string_view word, std::span<co
 
 bool names_fd(std::string_view word) { return has_placeholder(word, &is_fd); }
 
+bool names_socket(std::string_view word) {
+  return has_placeholder(word, [](std::string_view one) { return one == "{port}" || is_fd(one); });
+}
+
 bool names_state_directory(std::string_view word) {
   return has_placeholder(word, [](std::string_view placeholder) { return placeholder == kStateDirectory; });
 }

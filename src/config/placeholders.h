@@ -33,6 +33,8 @@ struct PlaceholderValues {
 
 /// Whether {fd} stands in it, and would be filled in.
 [[nodiscard]] bool names_fd(std::string_view word);
+/// Returns true if {port} or a descriptor would be filled in.
+[[nodiscard]] bool names_socket(std::string_view word);
 [[nodiscard]] bool names_state_directory(std::string_view word);
 
 /// Whether {port} stands in it as a server is told what to bind: `{port}`, `--port={port}`, `0.0.0.0:{port}`,

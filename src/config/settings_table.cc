@@ -131,7 +131,8 @@ std::string set_variables(const Setting&, const Words& words, const Destination&
 
 std::string set_listen(const Setting&, const Words& words, const Destination& to) {
   Task& task = to.config.task;
-  std::string wrong = read_listen(words[0], task.listen);
+  task.is_portless = words[0] == "off";
+  std::string wrong = read_listen(task.is_portless ? "0" : words[0], task.listen);
   task.unnamed.has_bare_port = is_bare_port(words[0]);
   task.unnamed.names_all_addresses = !task.unnamed.has_bare_port && task.listen.addr.is_unspecified();
   return wrong;
@@ -630,8 +631,8 @@ constexpr Setting kWrittenRows[] = {
      .help = "What HAProxy speaks to the worker: h2 is for gRPC, and https for a worker with TLS.",
      .apply = &set_choice<&Service::protocol>},
     {.key = "task.listen", .flag = "--listen", .concerns = Concerns::kTask, .scope = SettingScope::kService,
-     .unit = "[ADDRESS:]PORT", .fallback = "0", .example = "\"0.0.0.0:8080\"",
-     .help = "The service's port; 0 picks a free one. With 0.0.0.0, it stays open on public addresses.",
+     .unit = "[ADDRESS:]PORT|off", .fallback = "0", .example = "\"0.0.0.0:8080\"",
+     .help = "The service's port; 0 picks one, off is for a job worker. 0.0.0.0 keeps it open on public addresses.",
      .apply = &set_listen},
     {.key = "task.refuse_unsafe_port", .type = Type::kChoice, .concerns = Concerns::kTask, .unit = kFalseOrTrue,
      .fallback = "true", .example = "false",

@@ -105,7 +105,7 @@ bool takes_unquoted(const Setting& setting, const toml::node& node) {
   if (node.is_boolean())
     return setting.unit == kFalseOrTrue || (!node.as_boolean()->get() && has_choice(setting, "off"));
   if (!node.is_integer()) return false;
-  return setting.unit == "PERCENT" || setting.unit == "PORT|SERVICE" || setting.unit == "[ADDRESS:]PORT" ||
+  return setting.unit == "PERCENT" || setting.unit == "PORT|SERVICE" || setting.unit.starts_with("[ADDRESS:]PORT") ||
          setting.unit == "PORT|ADDRESS:PORT|off" || (setting.type == Type::kDuration && node.as_integer()->get() == 0);
 }
 

@@ -126,6 +126,7 @@ void Readiness::count_blind_probe(Instant now) {
 }
 
 void Readiness::claim(Instant now, ReadyBy by, ReadinessOutbox& out) {
+  if (!options_.has_port) return ready(by, out);
   if (claim_) return;
   claim_ = by;
   looking_since_ = now;

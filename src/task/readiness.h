@@ -128,6 +128,7 @@ class Readiness final {
     Duration look_after = 5s;      // Until the first NotReadyYet, then doubling; 0 = never. Not with kDelay.
     Duration check_timeout = 5s;   // For one GET, or one run of the check.
     StatusSet statuses{};          // kHttp only.
+    bool has_port = true;          // Without a port, the worker's READY=1, its delay or its check is enough.
   };
 
   Readiness(const Options& options, Rng rng, Instant now) : options_(options), rng_(rng), now_(now) {}

@@ -28,25 +28,7 @@ void set_variable(const std::string& entry, std::vector<std::string>& environmen
   environment.push_back(entry);
 }
 
-}  // namespace
-
-std::vector<std::string> inherited_environment(std::span<const std::string_view> ours) {
-  std::vector<std::string> out;
-  for (const std::string_view entry : ours) {
-    if (goes_on_to_worker(entry)) out.emplace_back(entry);
-  }
-  return out;
-}
-
-std::vector<std::string> worker_environment(const WorkerSurroundings& surroundings) {
-  std::vector<std::string> out;
-  for (const std::string_view entry : surroundings.parent_environment) {
-    if (!goes_on_to_worker(entry)) continue;
-    if (surroundings.output_is_read && entry.substr(0, kJournal.size()) == kJournal) continue;
-    out.emplace_back(entry);
-  }
-  if (!surroundings.directory.empty()) set_variable("PWD=" + surroundings.directory, out);
-  for (const std::string& entry : surroundings.own_variables) set_variable(entry, out);
+void add_ports(const WorkerSurroundings& surroundings, std::vector<std::string>& out) {
   const bool has_port = std::any_of(out.begin(), out.end(), [](const auto& entry) { return entry.starts_with(kPort); });
   const std::string first_port = std::to_string(surroundings.services.front().port);
   out.push_back("SHOAL_PORT=" + first_port);
@@ -68,6 +50,28 @@ std::vector<std::string> worker_environment(const WorkerSurroundings& surroundin
   }
   const std::uint16_t port = surroundings.socket_is_passed ? surroundings.offered_port : surroundings.services[0].port;
   if (!has_port && port != 0) out.push_back(std::string(kPort) + std::to_string(port));
+}
+
+}  // namespace
+
+std::vector<std::string> inherited_environment(std::span<const std::string_view> ours) {
+  std::vector<std::string> out;
+  for (const std::string_view entry : ours) {
+    if (goes_on_to_worker(entry)) out.emplace_back(entry);
+  }
+  return out;
+}
+
+std::vector<std::string> worker_environment(const WorkerSurroundings& surroundings) {
+  std::vector<std::string> out;
+  for (const std::string_view entry : surroundings.parent_environment) {
+    if (!goes_on_to_worker(entry)) continue;
+    if (surroundings.output_is_read && entry.substr(0, kJournal.size()) == kJournal) continue;
+    out.emplace_back(entry);
+  }
+  if (!surroundings.directory.empty()) set_variable("PWD=" + surroundings.directory, out);
+  for (const std::string& entry : surroundings.own_variables) set_variable(entry, out);
+  if (!surroundings.services.empty()) add_ports(surroundings, out);
   if (!surroundings.notify_socket.empty()) out.push_back("NOTIFY_SOCKET=" + surroundings.notify_socket);
   return out;
 }

@@ -23,7 +23,7 @@ struct WorkerService {
 
 struct WorkerSurroundings {
   IpAddress addr;                                   // The address that peers reach.
-  std::vector<WorkerService> services;              // At least one, in the order of their descriptors.
+  std::vector<WorkerService> services;              // In the order of their descriptors; none without a port.
   bool socket_is_passed = true;                     // Else the worker binds their ports itself, and gets no descriptor.
   std::string notify_socket;                        // Empty = none.
   bool output_is_read = false;                      // By us: it does not go where ours goes.

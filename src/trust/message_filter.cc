@@ -13,6 +13,7 @@
 #include "announce/report_codec.h"
 #include "announce/route_codec.h"
 #include "announce/rule_codec.h"
+#include "base/no_backend.h"
 #include "base/safe_text.h"
 #include "base/words.h"
 #include "route/claims.h"
@@ -71,7 +72,8 @@ std::string task_tags(Bytes tags, const Grant& grant, const Options& options) {
     if (name != admin::kBackendsTag) return void(kept.emplace_back(name, value));
     std::string allowed;
     for (std::string_view backend; !(backend = take_word(value)).empty();) {
-      if (!allows_backend(grant, backend == admin::kDefaultBackend ? options.default_backend : backend)) continue;
+      const std::string_view meant = backend == admin::kDefaultBackend ? options.default_backend : backend;
+      if (meant != kNoBackend && !allows_backend(grant, meant)) continue;
       allowed.append(allowed.empty() ? "" : " ").append(backend);
     }
     kept.emplace_back(name, allowed);

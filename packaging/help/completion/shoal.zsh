@@ -88,11 +88,11 @@ _shoal() {
         '--health-min-proxies[HAProxies that must have the task in rotation before shoal health first passes; 0\: readiness suffices.]:value:_files' \
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
         '*--join[Addresses of members (seeds) through which to join the cluster.]:value:_files' \
-        '--listen[The service'\''s port; 0 picks a free one. With 0.0.0.0, it stays open on public addresses.]:value:_files' \
+        '--listen[The service'\''s port; 0 picks one, off is for a job worker. 0.0.0.0 keeps it open on public addresses.]:value:_files' \
         '--local[For one machine\: gossip and a task'\''s listener stay on loopback, and a task needs no --join.]:value:(false true)' \
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
-        '--node[Node name in the cluster; must be unique.]:value:_files' \
+        '--node[Node name in the cluster; must be unique. In shoal-task@NAME, the default begins with NAME.]:value:_files' \
         '--node-ecs-tags[Take the default zone, version and ecs_task tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '--protocol[What HAProxy speaks to the worker\: h2 is for gRPC, and https for a worker with TLS.]:value:_files' \
@@ -116,12 +116,12 @@ _shoal() {
         '--trust-dir[Directory for the secret, the gossip key and the list of tokens; a task remembers its proxies there.]:value:_files' \
         '--warm-up[How long a new worker gets only as many requests as it keeps up with.]:value:_files' \
         '--weight[Server weight in HAProxy.]:value:_files' \
-        '--worker[Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.]:value:_files' \
+        '--worker[Worker command; {addr}, {port}, {fd} and {state_directory} are substituted, {{ is a brace.]:value:_files' \
         '--worker-backlog-wait[How long a crashed worker stays in rotation, queueing connections for its replacement.]:value:_files' \
         '--worker-before[Command that must succeed before the first start and each renewal.]:value:_files' \
         '--worker-before-timeout[Timeout of worker.before.]:value:_files' \
         '--worker-dir[Working directory of the worker and its checks.]:value:_files' \
-        '--worker-env[Variables for the worker and its checks; {addr}, {port} and {fd} are substituted.]:value:_files' \
+        '--worker-env[Variables for the worker and its checks, with the placeholders of worker.command.]:value:_files' \
         '--worker-env-reload[replace\: a reload removes every variable that the service manager does not set.]:value:(merge replace)' \
         '--worker-health-action[Take an unhealthy worker out of rotation, or restart it.]:value:(withdraw restart)' \
         '--worker-health-command[Health command, run without a shell; 0 means healthy.]:value:_files' \
@@ -212,7 +212,7 @@ _shoal() {
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
         '--metrics-cloudwatch-interval[Time that each line of CloudWatch metrics covers; it must divide a minute.]:value:_files' \
         '--metrics-cloudwatch-namespace[Write each backend'\''s traffic to stderr as CloudWatch metrics in this namespace.]:value:_files' \
-        '--node[Node name in the cluster; must be unique.]:value:_files' \
+        '--node[Node name in the cluster; must be unique. In shoal-task@NAME, the default begins with NAME.]:value:_files' \
         '--node-ecs-tags[Take the default zone, version and ecs_task tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '--proxy-access-log[Log each request to stdout.]:value:(false true)' \
@@ -310,7 +310,7 @@ _shoal() {
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
         '--metrics-cloudwatch-interval[Time that each line of CloudWatch metrics covers; it must divide a minute.]:value:_files' \
         '--metrics-cloudwatch-namespace[Write each backend'\''s traffic to stderr as CloudWatch metrics in this namespace.]:value:_files' \
-        '--node[Node name in the cluster; must be unique.]:value:_files' \
+        '--node[Node name in the cluster; must be unique. In shoal-task@NAME, the default begins with NAME.]:value:_files' \
         '--node-ecs-tags[Take the default zone, version and ecs_task tags from ECS task metadata.]:value:(false true)' \
         '--profile[Timing profile; use the same on all members.]:value:(lan wan local)' \
         '*--proxy-domains[Tasks may claim these hosts and their subdomains.]:value:_files' \

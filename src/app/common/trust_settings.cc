@@ -7,6 +7,7 @@
 
 #include "app/common/host_proxy.h"
 #include "base/base64.h"
+#include "base/no_backend.h"
 #include "base/saved_text.h"
 #include "base/variables.h"
 #include "base/words.h"
@@ -330,6 +331,7 @@ std::string objection_of_token(std::string_view token, const std::vector<config:
   const Result<trust::Token> parsed = trust::parse_token(token);
   if (!parsed.ok()) return {};
   for (const config::TaskBackend& backend : backends) {
+    if (backend.pool == kNoBackend) continue;
     std::string objection = trust::objection_to(parsed.value().credential.grant, backend.pool, backend.routes);
     if (!objection.empty()) return objection;
   }

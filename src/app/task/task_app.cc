@@ -140,9 +140,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     closer_.advertised_at(gossip_.advertise().addr);
     warn_of_other_addresses(config_, gossip_.advertise().addr, log_);
     for (const config::TaskBackend& backend : backends_of(config_.task)) {
+      const admin::ServiceRow row = service_row(backend);
       log_.info("task started", {{"node", config_.node.name},
-                                 {"listen", to_text(services_.sockets()[backend.service].bound())},
-                                 {"port", services_.port(backend.service)},
+                                 {"listen", row.listen},
+                                 {"port", row.port},
                                  {"pool", backend.pool},
                                  {"service", config_.task.services[backend.service].name}});
     }
@@ -190,7 +191,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     services_tag_ = services_.tag();
     add_optional_tag(all, kServicesTag, services_tag_);
     // The sidecars know a ready task's only service; others may become ready later.
-    if (state != admin::TaskState::kReady || services_.size() > 1 || !failure_trace_.tag().empty())
+    const bool is_known = state == admin::TaskState::kReady && services_.size() == 1 && !config_.task.is_portless;
+    if (!is_known || !failure_trace_.tag().empty())
       add_optional_tag(all, admin::kBackendsTag, change::backends_tag_of(config_.task));
     if (crashes_ > 0) add_optional_tag(all, share::kCrashesTag, std::to_string(crashes_));
     add_optional_tag(all, admin::kFailureTag, failure_trace_.tag());
@@ -211,6 +213,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       log_.info("an operator wants this task to stop", {{"asked_by", from}});
       request_stop();
       return {};
+    }
+    if (config_.task.is_portless && (wanted.weight > 0 || wanted.wish != announce::Wish::kNone)) {
+      return Error{0, "it has no port, so it is in no rotation; to end it, use `shoal drain --stop`"};
     }
     if (wanted.weight > 0) return set_weight(wanted.weight, from);
     if (wanted.wish == announce::Wish::kNone) end_ejections();
@@ -577,7 +582,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         note.kind == task::Note::Kind::kDrained || note.kind == task::Note::Kind::kDrainedWithoutConfirmation;
     task::log_note(log_, note,
                    {.stopping = stop_requested_,
-                    .advice = advice_at_timeout(config_.worker, workers_->trouble(), services_.first().advice()),
+                    .advice = advice_at_timeout(config_, workers_->trouble(), services_.first().advice()),
                     .left_behind = workers_->left_behind(),
                     .port = services_.first().bound().port,
                     .taken_by_others = workers_->taken_by_others(),
@@ -635,7 +640,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             etcd_.has_all_keys(),
             renew_handler_.was_kept_out(),
             of_requests_.is_bad(loop_.now()),
-            of_rotation_.is_bad(loop_.now())};
+            of_rotation_.is_bad(loop_.now()),
+            config_.task.is_portless};
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {
@@ -675,10 +681,13 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     admin::ServiceRow row;
     row.name = config_.task.services[backend.service].name;
     row.pool = backend.pool;
-    row.listen = to_text(services_.sockets()[backend.service].bound()).view();
-    row.port = services_.port(backend.service);
-    const IpAddress address = binding_of(config_, backend.service).address(gossip_.advertise().addr);
-    row.address = to_text(Endpoint{address, row.port}).view();
+    row.listen = "off";
+    if (!config_.task.is_portless) {
+      row.listen = to_text(services_.sockets()[backend.service].bound()).view();
+      row.port = services_.port(backend.service);
+      const IpAddress address = binding_of(config_, backend.service).address(gossip_.advertise().addr);
+      row.address = to_text(Endpoint{address, row.port}).view();
+    }
     row.weight = services_.weight(backend.service);
     row.state = statements_.is_well(backend.service) ? admin::ServiceState::kReady : admin::ServiceState::kUnhealthy;
     if (!supervisor_.has_ready_worker() || !statements_.accepts_at(backend.service))
@@ -731,6 +740,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const std::string_view role = member == nullptr ? "" : wire::tag_value(member->meta(), "role");
     log_.debug("member", {{"change", serf::to_text(kind)}, {"node", name}, {"role", role}});
     control_.on_member(event, member);
+    if (config_.task.is_portless) return;  // It has nothing to announce, and no drain that a sidecar must confirm.
     const bool reaped = member == nullptr;
     if (name == gossip_.node().name() || (!reaped && decode_role(role) != MemberRole::kSidecar)) return;
     const MemberStatus status = gossip::member_status(kind, member);

@@ -132,6 +132,7 @@ void TaskRenewal::poll_sidecars() {
 }
 
 bool TaskRenewal::needs_sidecars() const {
+  if (task_.config.task.is_portless) return false;
   if (witness_.awaits_confirmation() || witness_.needs_rejected_worker() || probation_.awaits_old_worker()) return true;
   return renewer_.is_renewing() &&
          (task_.config.worker.probation > Duration{} || task_.services.renewal_way() == task::RenewalWay::kNewPort);

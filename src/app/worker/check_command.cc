@@ -33,7 +33,7 @@ task::WorkerSurroundings CheckContext::describe(const config::Config& config, st
     services.push_back({name, port, task::kListenerFd + static_cast<int>(i)});
     listeners.push_back(sockets[i].bound());
     speaks_tls.push_back(config.task.services[i].speaks_tls());
-    around.services.push_back({name, config::name_in_variables(name), port});
+    if (!config.task.is_portless) around.services.push_back({name, config::name_in_variables(name), port});
   }
   if (inherited.empty()) inherited = config.worker.inherited;
   inherited_entries.clear();

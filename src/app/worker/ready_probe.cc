@@ -32,6 +32,7 @@ task::Readiness::Options options_of(const config::Config& config, const status::
   options.check_timeout = config.worker.ready_check_timeout;
   options.statuses = ready.check.statuses;
   options.delay = config.worker.ready_delay;
+  options.has_port = !config.task.is_portless;
   // A worker that is given little time is told of before it is over.
   if (config.worker.ready_timeout > Duration{}) {
     options.look_after = std::min(options.look_after, config.worker.ready_timeout / 2);
@@ -128,7 +129,7 @@ void ReadyProbe::stop() {
 }
 
 void ReadyProbe::worker_ended(bool by_itself) {
-  if (by_itself && readiness_.is_watching() && service_ == 0) {
+  if (by_itself && readiness_.is_watching() && service_ == 0 && !config_.task.is_portless) {
     status::say_ended_early(log_, config_.worker, worker_.has_offer || worker_.listener_fd < 0);
   }
   stop();

@@ -67,6 +67,8 @@ task::RenewalWay ServicePorts::renewal_way() const {
   using Way = task::RenewalWay;
   const config::WorkerRenewal wanted = config_.worker.renewal;
   if (wanted == config::WorkerRenewal::kStopFirst) return Way::kStopFirst;
+  // Two schedulers would run each job twice.
+  if (config_.task.is_portless) return wanted == config::WorkerRenewal::kOverlap ? Way::kSameSocket : Way::kStopFirst;
   if (wanted == config::WorkerRenewal::kAuto && keeps_state_) return Way::kStopFirst;
   const std::vector<config::Service>& services = config_.task.services;
   // With worker.backlog_wait, clients queue on a crashed worker's socket, so the next worker must get the same socket.

@@ -112,6 +112,7 @@ RenewedRotation judge_renewed(const std::string& task, std::span<const std::uint
   const TaskRow& earlier = tasks_before.row(task);
   const TaskRow& current = tasks_now.row(task);
   if (current.member != nullptr && !tag_of(*current.member, "wish").empty()) return kept_out();
+  if (current.member != nullptr && has_no_port(*current.member)) return {};
   RenewedRotation worst;
   bool has_server = false;
   for (const admin::SidecarServers& sidecar : now.sidecars) {

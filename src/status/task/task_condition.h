@@ -30,6 +30,7 @@ struct TaskCondition {
   bool was_renewal_kept_out = false;
   bool fails_untried = false;  // True if the task fails requests that its peers serve, and has never served well.
   bool is_refused = false;     // True if a sidecar refuses the task's key in etcd, and none has ever served it.
+  bool is_portless = false;    // True if task.listen is "off".
 };
 
 [[nodiscard]] admin::TaskState task_state_of(task::Supervisor::State state);

@@ -13,9 +13,9 @@ constexpr const char* kKeyMayServe =
 
 /// `seen` is the reason that `shoal health` gives.
 admin::Finding worker_finding(const TaskReport& report, const HostFacts& host, const std::string& seen) {
-  if (report.own.stopping) return admin::intended_finding(std::string(report.own.name), seen, "it gets no requests");
-  admin::Finding out{std::string(report.own.name), seen, "it gets no requests", "check the worker's output",
-                     admin::kError};
+  const char* const matters = report.own.is_portless ? "its work may be left undone" : "it gets no requests";
+  if (report.own.stopping) return admin::intended_finding(std::string(report.own.name), seen, matters);
+  admin::Finding out{std::string(report.own.name), seen, matters, "check the worker's output", admin::kError};
   if (report.own.runs_before && report.own.worker == admin::WorkerPhase::kStarting) {
     out.fix = "wait for worker.before to end; its output is in the task's log";
     out.severity = admin::kWarning;

@@ -21,7 +21,7 @@ void measure_task(admin::Exposition& out, const TaskReport& report, const admin:
             "HAProxy instances that have the task in rotation or on standby, by backend.");
   const std::vector<announce::AnnouncerSet::Backend>& backends = report.sidecars.backends();
   for (const announce::AnnouncerSet::Backend& backend : backends) {
-    out.value({{"backend", backend.of.pool}}, backend.announcer->proxies_in_rotation());
+    if (!report.own.is_portless) out.value({{"backend", backend.of.pool}}, backend.announcer->proxies_in_rotation());
   }
   out.gauge("shoal_task_registered", "Whether the task is registered in etcd.");
   if (report.own.registered != admin::Registered::kUnasked)

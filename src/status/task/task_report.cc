@@ -1,5 +1,6 @@
 #include "status/task/task_report.h"
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,9 +27,16 @@ admin::TaskFacts health_facts(const TaskReport& report, Instant since, std::stri
   return out;
 }
 
+/// A task without a port needs no HAProxy.
+std::optional<admin::Health> health_without_port(const TaskCondition& own) {
+  if (!own.is_portless || own.worker != admin::WorkerPhase::kReady || own.stopping) return std::nullopt;
+  return admin::Health{true, "the worker is ready, and has no port"};
+}
+
 }  // namespace
 
 bool TaskReport::counts_proxies() const {
+  if (own.is_portless) return false;
   return own.registered == admin::Registered::kUnasked || sidecars.sidecars_here() > 0;
 }
 
@@ -49,12 +57,12 @@ admin::Blockers TaskReport::blockers() const {
 
 admin::Health TaskReport::health() const {
   const std::string why_not = why_not_served(sidecars, Instant{});
-  return latch.health(health_facts(*this, Instant{}, why_not));
+  return health_without_port(own).value_or(latch.health(health_facts(*this, Instant{}, why_not)));
 }
 
 admin::Health TaskReport::ready(Instant since) const {
   const std::string why_not = why_not_served(sidecars, since);
-  return latch.ready(health_facts(*this, since, why_not));
+  return health_without_port(own).value_or(latch.ready(health_facts(*this, since, why_not)));
 }
 
 void TaskReport::fill(Instant now, Instant since, admin::TaskStatus task, admin::Status& out) const {

@@ -17,6 +17,7 @@ constexpr char kNoCheckPassed[] = "its ready check has not passed";
 constexpr char kExitedEarly[] = "the worker exited before its ready check passed; see its output for the cause";
 constexpr char kPortIsTaken[] =
     "it cannot bind SHOAL_PORT ({port}): with worker.socket = \"pass\", shoal listens on that port";
+constexpr char kNeedsNoPort[] = "if it needs no port, as a job worker, set task.listen = \"off\"";
 constexpr char kReserve[] = "set worker.socket = \"reserve\" and let it listen on SHOAL_PORT";
 
 std::string places_of(const std::vector<std::string>& listeners) {
@@ -108,6 +109,13 @@ NotReadyCause cause_with_reserved_port(bool elsewhere, const std::string& claim)
 
 }  // namespace
 
+std::string advice_at_timeout(const config::Config& config, const WorkerTrouble& trouble,
+                              std::string_view socket_advice) {
+  if (config.task.is_portless) return trouble.seen;
+  if (config.worker.ready == config::Ready::kHttp && !trouble.seen.empty()) return trouble.seen + "; " + trouble.fix;
+  return std::string(socket_advice) + (config.task.attach ? "" : std::string("; ") + kNeedsNoPort);
+}
+
 WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const ReadyCheck& ready, const ProbedPort& port,
                             const task::NotReadyYet& late, const std::function<ListenerSurvey()>& survey) {
   if (late.http_status != 0) {
@@ -139,6 +147,7 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Read
   } else if (port.is_optional && !command_wants_port(settings) && (!late.claims || !others.empty())) {
     cause = {"", "it accepts connections neither on the port in PORT nor on the passed socket (descriptor 3)", ""};
     if (listeners.has_tcp_port) cause.reason = "shoal waits a few seconds for it to open more ports";
+    if (!listeners.has_tcp_port) cause.fix = std::string("check the worker's output; ") + kNeedsNoPort;
     level = LogLevel::kInfo;
   } else if (listeners.is_ipv4_only) {
     cause = {": it listens for IPv4 alone; let it listen on [::], which takes IPv6", "it listens on IPv4 only",

@@ -59,11 +59,8 @@ struct WorkerTrouble {
 
 /// Returns the advice for a worker that did not become ready in time. With an HTTP readiness check we prefer `trouble`
 /// to `socket_advice`, which is about the listening socket, because the check may fail even though the socket works.
-[[nodiscard]] inline std::string advice_at_timeout(const config::Worker& settings, const WorkerTrouble& trouble,
-                                                   std::string_view socket_advice) {
-  const bool is_checked = settings.ready == config::Ready::kHttp && !trouble.seen.empty();
-  return is_checked ? trouble.seen + "; " + trouble.fix : std::string(socket_advice);
-}
+[[nodiscard]] std::string advice_at_timeout(const config::Config& config, const WorkerTrouble& trouble,
+                                            std::string_view socket_advice);
 
 /// Logs and returns the reason why a running worker is not ready. `survey` reads many files in /proc, so it is called
 /// only if the test connection and the HTTP status do not explain the delay.

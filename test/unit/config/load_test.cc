@@ -249,7 +249,7 @@ TEST_CASE("messages name place, setting, value and fix") {
   run.arguments = {"task", "--join", "a", "--", "./w", "--port={prt}"};
   CHECK(error(run) ==
         "after --: worker.command = [\"./w\", \"--port={prt}\"]: has the placeholder {prt}, which is not one of "
-        "{addr}, {port}, {fd}; for a literal brace write {{");
+        "{addr}, {port}, {fd}, {state_directory}; for a literal brace write {{");
 }
 
 TEST_CASE("a worker that binds its port itself is given no descriptor to name") {
@@ -647,8 +647,6 @@ TEST_CASE("settings of a health check that is off are said to have no effect") {
   CHECK(queue.warnings[0].text.find("worker.health_interval") != std::string::npos);
 }
 
-}  // namespace load_test
-
 TEST_CASE("a task in the shipped unit is named after it, unless node.name is set or HAProxy would refuse the name") {
   const auto name_in = [](const std::string& unit, std::optional<std::string> file = std::nullopt) {
     return good(Run{.file = std::move(file), .variables = {"SHOAL_UNIT_NAME=" + unit}}).node.name;
@@ -659,3 +657,19 @@ TEST_CASE("a task in the shipped unit is named after it, unless node.name is set
   CHECK(name_in("shoal-task@a\\x2db.service") == "node-host-7-0abcd");
   CHECK(name_in("shoal-task@" + std::string(61, 'a') + ".service") == "node-host-7-0abcd");
 }
+
+TEST_CASE("a task without a port refuses the settings that need one") {
+  const auto without_port = [](const std::string& lines) {
+    return Run{.arguments = {"task", "--local", "--listen", "off"}, .file = "worker.command = ['./w']\n" + lines};
+  };
+  for (const char* line : {"task.route = ['a.example']", "task.backend = 'web'", "worker.ready = 'http:/'",
+                           "worker.health = 'tcp'", "worker.env = { URL = 'http://localhost:{port}' }"}) {
+    CAPTURE(line);
+    CHECK(error(without_port(line)).find("task.listen is \"off\"") != std::string::npos);
+  }
+  CHECK(error(without_port("task.service = [{ name = 'a' }]")).find("conflicts") != std::string::npos);
+  CHECK(good(without_port("worker.health = 'http:/'\nworker.health_port = 9000")).warnings.empty());
+  CHECK(good(without_port("task.warm_up = '5s'")).warnings.size() == 1);
+}
+
+}  // namespace load_test

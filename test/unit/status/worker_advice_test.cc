@@ -98,11 +98,14 @@ TEST_CASE("A secondary service that nobody serves is told which variable to use"
 }
 
 TEST_CASE("At the ready timeout, what an HTTP check has found replaces the advice about the socket") {
-  config::Worker settings;
-  CHECK(advice_at_timeout(settings, {"seen", "fix"}, "socket") == "socket");
-  settings.ready = config::Ready::kHttp;
+  config::Config settings;
+  const std::string of_socket = "socket; if it needs no port, as a job worker, set task.listen = \"off\"";
+  CHECK(advice_at_timeout(settings, {"seen", "fix"}, "socket") == of_socket);
+  settings.worker.ready = config::Ready::kHttp;
   CHECK(advice_at_timeout(settings, {"seen", "fix"}, "socket") == "seen; fix");
-  CHECK(advice_at_timeout(settings, {}, "socket") == "socket");
+  CHECK(advice_at_timeout(settings, {}, "socket") == of_socket);
+  settings.task.is_portless = true;
+  CHECK(advice_at_timeout(settings, {"seen", "fix"}, "socket") == "seen");
 }
 
 TEST_CASE("The fix for a listener on the wrong address suits both addresses") {
