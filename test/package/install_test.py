@@ -14,6 +14,7 @@ WANTED = {
     "share/doc/shoal/shoal.toml.example", "share/doc/shoal/docs/haproxy.md", "share/doc/shoal/docs/workers.md",
     "share/doc/shoal/docs/reference/settings.md", "share/doc/shoal/packaging/examples/python/shoal.toml",
     "share/shoal/haproxy.cfg", "share/shoal/hold.lua", "share/shoal/proxy.toml", "share/shoal/sidecar.toml",
+    "share/shoal/static-site",
     "share/man/man1/shoal.1", "share/man/man5/shoal.toml.5",
     "share/bash-completion/completions/shoal",
     "share/fish/vendor_completions.d/shoal.fish",
