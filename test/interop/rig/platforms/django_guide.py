@@ -309,10 +309,9 @@ def leave_a_crash_loop(site):
     check(site.page()["version"] == site.version, "another version serves")
 
 
-def run_site(machine):
-    """Yields a description of each step that passes. `machine` needs a disk, and a stand-in for Let's Encrypt."""
-    site = Site(machine)
-    machine.run(f"echo 127.0.0.1 {SECOND_HOST} >>/etc/hosts")
+def run_site(site):
+    """Yields a description of each step that passes. The machine needs a disk, and a stand-in for Let's Encrypt."""
+    site.machine.run(f"echo 127.0.0.1 {SECOND_HOST} >>/etc/hosts")
     follow(site)
     yield "works as docs/django.md says"
     for what in release_ten_versions(site):

@@ -76,10 +76,11 @@ class Machine:
         return [*AS_ROOT, "nsenter", "--target", self.first, "--all", "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
                 "HOME=/root", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive", "sh", "-c", command]
 
-    def run(self, command, fails=False, text=None):
+    def run(self, command, fails=False, text=None, seconds=120):
         """Runs a shell command in the guest. Checks that the command fails if `fails` is True, or succeeds if `fails`
         is False. If `fails` is None, the exit code is not checked."""
-        done = subprocess.run(self.shell(command), input=text, capture_output=True, text=True, timeout=120, check=False)
+        done = subprocess.run(self.shell(command), input=text, capture_output=True, text=True, timeout=seconds,
+                              check=False)
         if fails is not None:
             check((done.returncode != 0) == fails, f"{command}: {done.returncode}\n{done.stdout}{done.stderr}")
         return done
