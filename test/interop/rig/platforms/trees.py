@@ -40,11 +40,11 @@ def tree_of(suite, tree):
     return with_packages(tree, PACKAGES)
 
 
-def tree_with_django(tree):
-    """Returns a copy of `tree` that also has the packages of docs/django.md. The other tests must work without them."""
-    copy = f"{tree}-django"
+def copy_with(tree, name, packages):
+    """Returns a copy of `tree` that also has the packages of one guide. The other tests must work without them."""
+    copy = f"{tree}-{name}"
     if not os.path.isdir(copy):
         subprocess.run(["rm", "-rf", f"{copy}.new"], check=True)
         subprocess.run(["cp", "-a", tree, f"{copy}.new"], check=True)
         os.rename(f"{copy}.new", copy)
-    return with_packages(copy, PACKAGES + DJANGO_PACKAGES)
+    return with_packages(copy, PACKAGES + packages)
