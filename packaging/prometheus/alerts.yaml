@@ -31,16 +31,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach HAProxy at {{ $labels.socket }}"
           description: "Servers cannot be added or removed. `shoal status` shows why."
-      # ShoalRoutesDown covers the backends that have routes, and knows which of them are in maintenance.
-      - alert: ShoalBackendEmpty
-        expr: >-
-          sum without (state) (shoal_servers{state=~"serving|held"}) == 0
-          unless on (instance, backend) shoal_routes_down
+      - alert: ShoalServiceDown
+        expr: shoal_service_verdict{verdict="down"}
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "No task serves backend {{ $labels.backend }} in {{ $labels.socket }} at {{ $labels.instance }}"
-          description: "`shoal servers {{ $labels.backend }}` shows each task's reason."
+          summary: "{{ $labels.backend }} is down at {{ $labels.instance }}"
+          description: "`shoal explain {{ $labels.backend }}` there shows why."
+      # This also covers a service that is down for less than 30 s at a time.
+      - alert: ShoalServiceDegraded
+        expr: >-
+          max without (verdict) (shoal_service_verdict{verdict=~"degraded|down"})
+          unless on (instance, backend) ALERTS{alertname="ShoalServiceDown", alertstate="firing"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.backend }} is degraded at {{ $labels.instance }}"
+          description: "`shoal explain {{ $labels.backend }}` there shows why."
       - alert: ShoalServersMissing
         expr: shoal_server_drift > 0
         for: 2m
@@ -55,31 +62,18 @@ groups:
         annotations:
           summary: "{{ $value }} servers of {{ $labels.backend }} are held in rotation by the removal floor"
           description: "The tasks may be unhealthy, or gossip may be partitioned. Check `shoal members`."
-      # The first line includes the errors of HAProxy itself, and the second the responses that broke off.
+      # This raises the severity for a service that is not well. The first rate includes the errors of HAProxy itself,
+      # and the second the responses that broke off.
       - alert: ShoalBackendErrors
         expr: >-
-          rate(shoal_requests_failed_total[5m]) > 0.05 * rate(shoal_requests_total[5m])
-          or rate(shoal_backend_errors_total[5m]) > 0.05 * rate(shoal_backend_requests_total[5m])
+          (rate(shoal_requests_failed_total[5m]) > 0.05 * rate(shoal_requests_total[5m])
+          or rate(shoal_backend_errors_total[5m]) > 0.05 * rate(shoal_backend_requests_total[5m]))
+          and on (instance, backend) shoal_service_verdict{verdict=~"degraded|down"}
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "More than 5% of requests to {{ $labels.backend }} fail at {{ $labels.instance }}"
           description: "`shoal servers {{ $labels.backend }}` shows each server's errors, and `shoal doctor` other causes."
-      # A client that gives up is no failure, so ShoalBackendErrors does not fire for an application that hangs.
-      - alert: ShoalServersHung
-        expr: shoal_servers_hung > 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $value }} servers of {{ $labels.backend }} accept requests but answer none"
-          description: "`shoal doctor` at {{ $labels.instance }} names them. Check what their workers wait for."
-      - alert: ShoalServersFailing
-        expr: shoal_servers_failing > 0
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $value }} servers of {{ $labels.backend }} fail many requests, or complete none"
-          description: "`shoal doctor` lists them."
       - alert: ShoalServersEjected
         expr: avg_over_time(shoal_servers{state="ejected"}[10m]) > 0.5
         labels: {severity: warning}
@@ -123,13 +117,6 @@ groups:
           description: "`shoal servers` and the log show HAProxy's response."
   - name: shoal-proxy
     rules:
-      - alert: ShoalRoutesDown
-        expr: shoal_routes_down > 0
-        for: 30s
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $value }} routes of {{ $labels.backend }} cannot serve at {{ $labels.instance }}"
-          description: "`shoal routes` lists them, and `shoal explain URL` says why. `shoal routes --remove` retires one."
       # A renewal is overdue when the certificate has a sixth of its lifetime left, or 14 days if that is less. A 90-day
       # certificate thus raises the alert 14 days before it expires, and a six-day certificate one day before.
       - alert: ShoalCertificateExpiresSoon

@@ -99,6 +99,7 @@ inline constexpr auto kCommonEndpoints = std::to_array<ApiEndpoint>({
     {.method = Method::kGet, .path = "/v1/ready", .is_public = true},
     {.method = Method::kGet, .path = "/v1/status", .is_public = true},
     {.method = Method::kGet, .path = "/v1/servers", .is_public = true, .right = Right::kMember},
+    {.method = Method::kGet, .path = "/v1/services", .is_public = true, .needs = Needs::kStartedNode},
     {.method = Method::kGet, .path = "/v1/events", .is_public = true, .takes_from = true},
     {.method = Method::kGet, .path = "/v1/findings"},
     {.method = Method::kGet,

@@ -66,6 +66,7 @@ struct Finding {
   std::optional<Absence> absence{};
   /// This is set if every member reports this same finding, so that `shoal doctor` shows it only once.
   std::optional<bool> is_of_cluster{};
+  std::optional<std::int64_t> since_ms{};  // This is the age of the problem, if that is known.
   /// If this is true, the part of `seen` after the first colon may quote configuration lines, which can contain
   /// passwords. This field and the following ones are not serialized.
   bool quotes_lines = false;
@@ -117,6 +118,7 @@ void visit(V& v, Finding& x) {
   v("intended", x.intended);
   v("absence", x.absence);
   v("is_of_cluster", x.is_of_cluster);
+  v("since_ms", x.since_ms);
 }
 
 /// Returns an informational finding about a state that an operator requested. It does not count as a fault.

@@ -25,6 +25,7 @@ admin_sources = files(
   'route_list.cc',
   'servers.cc',
   'service_notify.cc',
+  'services.cc',
   'shares.cc',
   'sidecar_report.cc',
   'states.cc',

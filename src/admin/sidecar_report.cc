@@ -16,6 +16,34 @@ struct MergedRoute {
   std::size_t agreeing = 1;  // This counts the proxies that agree on the route's backend and options.
 };
 
+class MergedService {
+ public:
+  void add(const Service& service, std::string_view sidecar) {
+    const Verdict verdict = service.verdict.value();
+    is_served_ = is_served_ || verdict == Verdict::kServing || verdict == Verdict::kDegraded;
+    is_disputed_ = is_disputed_ || (worst_ != nullptr && worst_->verdict != verdict);
+    if (worst_ != nullptr && rank_of(*worst_) >= rank_of(service)) return;
+    worst_ = &service;
+    sidecar_ = sidecar;
+  }
+
+  /// REQUIRES: add() has been called.
+  [[nodiscard]] Service result() const {
+    Service out = *worst_;
+    if (is_disputed_) out.reason = "at " + std::string(sidecar_) + " it is " + out.phrase() + ": " + out.reason;
+    if (is_served_ && out.verdict == Verdict::kDown) out.verdict = Verdict::kDegraded;
+    return out;
+  }
+
+ private:
+  static std::pair<Verdict, std::int64_t> rank_of(const Service& one) { return {one.verdict.value(), one.since_ms}; }
+
+  const Service* worst_ = nullptr;
+  std::string_view sidecar_;
+  bool is_served_ = false;
+  bool is_disputed_ = false;
+};
+
 auto terms_of(const RouteRow& row) {
   return std::tie(row.backend, row.strip_prefix, row.options, row.maintenance_message);
 }
@@ -70,6 +98,7 @@ void visit(V& v, SidecarReport& x) {
   v("lookup", x.lookup);
   v("maintenance", x.maintenance);
   v("proposal", x.proposal);
+  v("services", x.services);
 }
 
 template <typename V>
@@ -103,6 +132,23 @@ void merge_routes(ClusterReport& report) {
     if (merged.agreeing < proxies) report.disputed.push_back(route);
     report.routes.push_back(std::move(merged.row));
   }
+}
+
+Services merge_services(const ClusterReport& report) {
+  std::map<std::string, MergedService> all;
+  std::vector<std::string> judges, unasked;
+  for (const SidecarReport& sidecar : report.sidecars) {
+    (sidecar.services ? judges : unasked).push_back(sidecar.name);
+    if (!sidecar.services) continue;
+    for (const Service& service : *sidecar.services) all[service.backend].add(service, sidecar.name);
+  }
+  std::vector<Service> services;
+  services.reserve(all.size());
+  for (const auto& [backend, merged] : all) services.push_back(merged.result());
+  Services out = summarized(services);
+  out.sidecars = std::move(judges);
+  out.unasked = std::move(unasked);
+  return out;
 }
 
 std::string removal_refusal(const ClusterReport& report) {

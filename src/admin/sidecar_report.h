@@ -12,12 +12,14 @@
 #include "admin/findings.h"
 #include "admin/maintenance.h"
 #include "admin/route_list.h"
+#include "admin/services.h"
 #include "base/error_kind.h"
 
 namespace shoal::admin {
 
 // These are the values of ReportsRequest::question. If a value ends with a colon, the client appends a route.
 inline constexpr std::string_view kAskFindings = "findings";
+inline constexpr std::string_view kAskServices = "services";
 inline constexpr std::string_view kAskRoutes = "routes";
 inline constexpr std::string_view kAskRoute = "route:";     // Asks for the route, and whether it may be removed.
 inline constexpr std::string_view kAskRemoval = "remove:";  // Asks to remove the route and return its RouteRow.
@@ -28,9 +30,10 @@ inline constexpr std::string_view kAskProposal = "proposal:";
 // A proxy with tokens puts this in the place of a question that its sender may not ask, and the report says so.
 inline constexpr std::string_view kAskWithoutRight = "refused";
 
-/// Returns true if the question is about routes and changes nothing.
-[[nodiscard]] inline bool only_reads_routes(std::string_view question) {
-  return question == kAskRoutes || question.starts_with(kAskRoute) || question.starts_with(kAskLookup);
+/// Returns true if the question changes nothing, and asks only what the status page shows too.
+[[nodiscard]] inline bool is_for_any_member(std::string_view question) {
+  return question == kAskServices || question == kAskRoutes || question.starts_with(kAskRoute) ||
+         question.starts_with(kAskLookup);
 }
 
 // A command's question may have at most this many bytes, which is enough for the longest route.
@@ -78,6 +81,7 @@ struct SidecarReport {
   // The client sets this only if it is true. The sidecar has then stopped or failed, and its HAProxy may be serving.
   std::optional<bool> is_absent{};
   std::optional<ProposalReport> proposal{};
+  std::optional<std::vector<Service>> services{};
 };
 
 /// ClusterReport is the response to POST /v1/reports and POST /v1/maintenance.
@@ -98,6 +102,10 @@ struct ReportsRequest {
 /// Moves the routes of all sidecars into one sorted list. If proxies disagree about a route, the proxy that knows the
 /// most tasks wins, but the earliest certificate expiry is kept.
 void merge_routes(ClusterReport& report);
+
+/// Gives each service the worst verdict of any sidecar, except that it is only degraded if it is down at some sidecars
+/// and has clients served by others. `report` holds responses to kAskServices.
+[[nodiscard]] Services merge_services(const ClusterReport& report);
 
 /// Returns why the route must not be removed. The result is empty if some proxy can remove the route and no proxy needs
 /// it. REQUIRES: `report` holds responses to kAskRoute, and at least one of them has `keeps_routes` set.

@@ -51,4 +51,10 @@ std::span<const std::string_view> words_of(RouteState) {
   return kWords;
 }
 
+std::span<const std::string_view> words_of(Verdict) {
+  static constexpr std::string_view kWords[] = {"serving", "maintenance", "degraded", "down"};
+  static_assert(std::size(kWords) == static_cast<std::size_t>(Verdict::kUnknown));
+  return kWords;
+}
+
 }  // namespace shoal::admin

@@ -77,6 +77,10 @@ enum class RouteState : std::uint8_t {
   kUnknown,
 };
 
+/// Verdict says whether a service is well, to judge by what its clients get. `status::judge` computes it. The
+/// values go from best to worst.
+enum class Verdict : std::uint8_t { kServing, kMaintenance, kDegraded, kDown, kUnknown };
+
 // Each overload returns the names of an enum's values, in order. The argument only selects the overload.
 [[nodiscard]] std::span<const std::string_view> words_of(ServerState);
 [[nodiscard]] std::span<const std::string_view> words_of(ServerSource);
@@ -85,5 +89,6 @@ enum class RouteState : std::uint8_t {
 [[nodiscard]] std::span<const std::string_view> words_of(TaskState);
 [[nodiscard]] std::span<const std::string_view> words_of(ServiceState);
 [[nodiscard]] std::span<const std::string_view> words_of(RouteState);
+[[nodiscard]] std::span<const std::string_view> words_of(Verdict);
 
 }  // namespace shoal::admin

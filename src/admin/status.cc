@@ -187,6 +187,9 @@ void visit(V& v, SidecarStatus& x) {
   v("rules_left_out", x.rules_left_out);
   v("findings", x.findings);
   v("findings_left_out", x.findings_left_out);
+  v("summary", x.summary);
+  v("services", x.services);
+  v("services_left_out", x.services_left_out);
   v("etcd", x.etcd);
 }
 

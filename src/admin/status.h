@@ -14,6 +14,7 @@
 #include "admin/blockers.h"
 #include "admin/findings.h"
 #include "admin/health.h"
+#include "admin/services.h"
 #include "admin/states.h"
 
 namespace shoal::admin {
@@ -202,6 +203,9 @@ struct SidecarStatus {
   std::optional<EtcdStatus> etcd;                // Where it is a source.
   std::vector<Finding> findings;  // The errors in HAProxy's configuration.
   std::uint32_t findings_left_out = 0;
+  std::string summary;  // This is Services::summary.
+  std::vector<Service> services;
+  std::uint32_t services_left_out = 0;
 };
 
 /// Gossip has no key, and strangers can reach it.

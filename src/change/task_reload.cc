@@ -166,8 +166,8 @@ void TaskReload::load() {
                           ", which its unit does not set (worker.env_reload)";
     }
   }
-  const bool has_sources = file_.has_file() || variables != worker.inherited;
-  wanted_ = has_sources ? file_.load_with(variables) : file_.in_force();
+  has_other_variables_ = variables != worker.inherited;
+  wanted_ = file_.has_file() || has_other_variables_ ? file_.load_with(variables) : file_.in_force();
   if (wanted_.is_file_spent) {
     result_.unapplied = "no setting was applied, because the file cannot be used: " + wanted_.errors.front().text;
   } else if (Result refusal = request.is_strict ? objection() : Result{}; !refusal.refusal.empty()) {
@@ -195,6 +195,15 @@ void TaskReload::load() {
   }
   step_ = driver_.is_renewing() || is_changing_routes() ? Step::kWaits : Step::kProposes;
   if (step_ == Step::kProposes) routes_.propose(proposed_);
+}
+
+void TaskReload::recheck_refusal() {
+  // Only a reload command can tell which variables the unit has now.
+  if (refusal_.empty() || is_busy() || has_other_variables_ || !file_.has_file()) return;
+  const config::Loaded present = file_.load_with(config_.worker.inherited);
+  if (!present.errors.empty() || present.config.trust.token != config_.trust.token) return;
+  const config::Changes changes = changes_between(file_.in_force(), present);
+  if (changes.taken.empty() && changes.for_restart.empty()) refusal_.clear();
 }
 
 bool TaskReload::lacks_wanted_protection() const {

@@ -107,6 +107,9 @@ class TaskReload {
   /// Call this when the routes are no longer busy, and at the time that Driver::wake_at() has named.
   void advance();
 
+  /// Forgets the last refusal if the file now has the settings that are in force.
+  void recheck_refusal();
+
   /// Returns true while a request has not been answered.
   [[nodiscard]] bool is_busy() const { return !requests_.empty(); }
   /// Returns true until the routes are final, and the proxies have been asked about them.
@@ -148,6 +151,7 @@ class TaskReload {
   // The last applied reload has brought these routes, even if it has failed.
   Backends last_read_ = backends_of(config_.task);
   std::string refusal_;
+  bool has_other_variables_ = false;  // True if the last request has brought other variables than the task's.
   std::string next_token_;  // This token allows only the routes in `last_read_`. It is empty once the task has it.
   // The next five members belong to the first request.
   Step step_ = Step::kLoads;

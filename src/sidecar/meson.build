@@ -2,7 +2,7 @@ sidecar_sources = files(
   'cloudwatch.cc', 'core.cc', 'sidecar.cc', 'silent_hosts.cc', 'stop.cc', 'task_probes.cc', 'task_status.cc',
   'unnamed_versions.cc', 'unseen_loads.cc',
   'file/config_sync.cc', 'file/file_servers.cc', 'file/first_file.cc',
-  'policy/lease_wait.cc', 'policy/target.cc',
+  'policy/error_spell.cc', 'policy/lease_wait.cc', 'policy/target.cc',
   'gossip/answers.cc', 'gossip/failure_reports.cc', 'gossip/queries.cc', 'gossip/solicits.cc',
   'gossip/token_holders.cc', 'gossip/waiting_queries.cc',
   'policy/backups.cc', 'policy/shared_outage.cc', 'policy/tiers.cc',

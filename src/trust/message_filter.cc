@@ -232,7 +232,7 @@ Verdict MessageFilter::filter_shares(Instant now, const Sender& sender, Payload&
   };
   PayloadMemory memory{};
   if (std::optional<announce::ReportRequest> request = announce::decode_report_request(payload.view())) {
-    if (admin::only_reads_routes(request->question) || is_own_proposal(sender, request->question)) return {true};
+    if (admin::is_for_any_member(request->question) || is_own_proposal(sender, request->question)) return {true};
     note_command();
     request->question = admin::kAskWithoutRight;
     replace_payload(payload, announce::encode(*request, memory));

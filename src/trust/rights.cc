@@ -28,7 +28,7 @@ Effect change_if(bool changes, const std::string& backend) {
 }
 
 Effect effect_of_question(const std::string& question, const Directory& directory) {
-  if (admin::only_reads_routes(question)) return {admin::Right::kMember};
+  if (admin::is_for_any_member(question)) return {admin::Right::kMember};
   if (question == admin::kAskFindings) return {};
   if (!question.starts_with(admin::kAskRemoval))
     return {admin::Right::kOperator, [] { return std::vector<std::string>(); }};

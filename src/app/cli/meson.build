@@ -14,6 +14,7 @@ app_cli_sources = files(
   'rollout_check.cc',
   'rollout_driver.cc',
   'routes_driver.cc',
+  'service_view.cc',
   'share_driver.cc',
   'sidecar_reload.cc',
   'steer_driver.cc',

@@ -69,7 +69,8 @@ UrlAnswer ask_all_proxies(const route::Url& url, Client& client) {
 
 }  // namespace
 
-cli::Outcome explain_url(const std::string& name, Client& client, const std::vector<admin::Server>& servers) {
+cli::Outcome explain_url(const std::string& name, Client& client, const ServiceView& view) {
+  const std::vector<admin::Server>& servers = view.servers;
   cli::Outcome no_task = cli::nothing_to_explain(name, servers);
   route::Url url;
   // The error message omits the URL, which may contain a password.
@@ -83,6 +84,9 @@ cli::Outcome explain_url(const std::string& name, Client& client, const std::vec
   if (answer.verdict) {
     const std::optional<admin::RouteRow>& row = answer.verdict->route;
     has_route = row && !(may_mean_task && row->route == route::kAnyHost);
+    if (const admin::Service* const service = row ? view.services.find(row->backend) : nullptr) {
+      answer.verdict->service = *service;
+    }
     out.out = cli::url_verdict_text(*answer.verdict, client.format);
     out.exit_code = has_route ? 0 : cli::kExitFailed;
   }

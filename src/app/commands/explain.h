@@ -9,6 +9,7 @@
 #include "admin/api.h"
 #include "admin/status.h"
 #include "app/cli/client/client.h"
+#include "app/cli/service_view.h"
 #include "app/cli/url_driver.h"
 #include "app/command_context.h"
 #include "base/safe_text.h"
@@ -21,7 +22,8 @@ namespace shoal::app::explain_command {
 inline constexpr std::string_view kHelp =
     "Usage: shoal explain NAME|URL [-o json]\n\n"
     "For a task, shows the state of its server, the reason for it, and its recent events. For a host or\n"
-    "URL, shows the route and the tasks that it reaches, or why it gets 404 or 503, with the fix.\n\n"
+    "URL, shows the route and the tasks that it reaches, or why it gets 404 or 503, with the fix. For\n"
+    "these and for a service, shows whether the service is well.\n\n"
     "Examples:\n"
     "  shoal explain web-1\n"
     "  shoal explain app.example.com\n"
@@ -29,9 +31,9 @@ inline constexpr std::string_view kHelp =
 
 inline constexpr std::string_view kDetails =
     "Names and URLs:\n"
-    "  NAME is a task's node name, its unit's, its server's in HAProxy, or ADDRESS:PORT. A sidecar has\n"
-    "  the events of all tasks. If a task is named like a host, write http:// before the host.\n"
-    "  The command exits 1 if no task has the name and no route matches it. The default route counts\n"
+    "  NAME is a task's node name, its unit's, its server's in HAProxy, ADDRESS:PORT, or a backend. A sidecar\n"
+    "  has the events of all tasks. If a task is named like a host, write http:// before the host.\n"
+    "  The command exits 1 if nothing has the name and no route matches it. The default route counts\n"
     "  only for a URL with a scheme. No request is sent.\n\n";
 
 struct Options {
@@ -47,24 +49,33 @@ inline std::string own_unready_reason(Client& client, const std::string& name) {
 
 inline cli::Outcome ask(const Options& options, Client& client) {
   if (auto failure = client.connect()) return *failure;
-  const auto servers = client.ask<std::vector<admin::Server>>(request::kServers);
-  if (!servers.ok()) return cli::failed(servers.error());
+  Result<ServiceView> view = ask_service_view(client);
+  if (!view.ok()) return cli::failed(view.error());
   const auto told = client.ask<cli::ShownEvents>(request::kEvents);
   if (!told.ok()) return cli::failed(told.error());
-  cli::Explanation found = cli::explanation_of(options.name, servers.value(), told.value().events);
+  cli::Explanation found = cli::explanation_of(options.name, view->servers, told.value().events);
   found.why.text = own_unready_reason(client, options.name);
+  const admin::Service* const service = view->services.find(options.name);
   if (found.servers.empty() && found.why.text.empty()) {
     const auto listed = client.ask<std::vector<admin::Member>>(request::kMembers);
     const std::vector<admin::Member> members = listed.ok() ? listed.value() : std::vector<admin::Member>();
     const cli::ResolvedTask task = cli::resolve_member(options.name, members, {});
-    if (task.http_status == 409) return cli::failed(cli::kExitFailed, plain_text(task.error));
+    if (task.http_status == 409 && service == nullptr) return cli::failed(cli::kExitFailed, plain_text(task.error));
     if (!task.node.empty() && task.node != options.name) {  // The name is that of a unit.
-      found = cli::explanation_of(task.node, servers.value(), told.value().events);
+      found = cli::explanation_of(task.node, view->servers, told.value().events);
       found.why.text = own_unready_reason(client, task.node);
     }
     if (found.servers.empty() && found.why.text.empty()) found.why = cli::why_no_server(found.name, members);
   }
-  if (found.is_empty()) return explain_url(options.name, client, servers.value());
+  if (found.is_empty() || (found.servers.empty() && service != nullptr && found.name != options.name)) {
+    // A backend is often named after its host, and the explanation of a host has the verdict too.
+    if (service == nullptr || options.name.find('.') != std::string::npos) {
+      cli::Outcome of_url = explain_url(options.name, client, view.value());
+      if (service == nullptr || of_url.exit_code == 0) return of_url;
+    }
+    return cli::tell_service(*service, view->servers, client.format);
+  }
+  found.services = view->services;
   const auto routes = client.ask<admin::RouteList>(request::kRoutes);
   return cli::tell_explanation(std::move(found), routes.ok() ? routes.value() : admin::RouteList(), client.format);
 }

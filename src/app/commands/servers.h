@@ -9,6 +9,7 @@
 
 #include "admin/api.h"
 #include "app/cli/client/client.h"
+#include "app/cli/service_view.h"
 #include "app/cli/watch_driver.h"
 #include "app/command_context.h"
 #include "cli/client/member_views.h"
@@ -23,7 +24,8 @@ namespace shoal::app::servers_command {
 inline constexpr std::string_view kHelp =
     "Usage: shoal servers [NAME] [--tag NAME=VALUE] [--watch] [-o json]\n\n"
     "Lists the servers that shoal manages, with their state, their traffic, and why they are out of\n"
-    "rotation. Works on any member. NAME filters by task, backend, address or state; `*` is a wildcard.\n\n"
+    "rotation. Works on any member. NAME filters by task, backend, address or state; `*` is a wildcard.\n"
+    "A second table lists the services that are not serving, with the reason.\n\n"
     "Examples:\n"
     "  shoal servers\n"
     "  shoal servers web --watch   # Follow the backend web.\n\n"
@@ -44,7 +46,8 @@ inline constexpr std::string_view kDetails =
     "  gone      its task has exited; will be deleted\n\n"
     "Columns:\n"
     "  NOW is the requests in flight, REQUESTS the total. REQ/S, ERRORS and RETRIES cover the last 10 to\n"
-    "  20 s. TIME is HAProxy's average response time. WEIGHT is the task's own, before shares and zones.\n\n";
+    "  20 s. TIME is HAProxy's average response time. WEIGHT is the task's own, before shares and zones.\n"
+    "  A sidecar counts its own HAProxies. Elsewhere, and with --join, the counts are those of all.\n\n";
 
 struct Options {
   std::string pattern;
@@ -62,22 +65,13 @@ inline bool is_task_without_gossip(Client& client) {
   return cli::is_without_gossip(members) && members[0].role() == MemberRole::kTask;
 }
 
-/// Fills in the servers' tags from the member list, because a row lacks them if they did not fit into the
-/// sidecar's answer, or if a task reports on itself.
-inline std::string with_tags(Client& client, const std::string& body) {
-  std::vector<admin::Server> servers;
-  const auto lacks_tags = [](const admin::Server& server) { return !server.tags && !server.node.empty(); };
-  if (!admin::from_json(body, servers) || std::none_of(servers.begin(), servers.end(), lacks_tags)) return body;
-  cli::complete_servers(servers, client.members());
-  return admin::to_json(servers);
-}
-
 inline cli::Outcome show_once(const Options& options, Client& client) {
-  const auto tell = [&](cli::ControlReply reply, cli::Format format) {
-    if (reply.status == 200) reply.body = with_tags(client, reply.body);
-    return cli::tell_servers(reply, format, options.pattern, options.tags);
-  };
-  cli::Outcome out = client.tell({"/v1/servers"}, tell);
+  if (auto failure = client.connect()) return *failure;
+  Result<ServiceView> view = ask_service_view(client);
+  if (!view.ok()) return cli::failed(view.error());
+  cli::Outcome out =
+      cli::tell_servers(view->servers, view->services.services, client.format, options.pattern, options.tags);
+  out.errors = view->warnings;
   const bool has_no_rows = !client.format.json && std::count(out.out.begin(), out.out.end(), '\n') == 1;
   if (has_no_rows && is_task_without_gossip(client)) out.errors.emplace_back(cli::kServersAreElsewhere);
   return out;

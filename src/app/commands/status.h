@@ -16,7 +16,7 @@ namespace shoal::app::status_command {
 
 inline constexpr std::string_view kHelp =
     "Usage: shoal status [--watch] [--timeout TIME] [-o json]\n\n"
-    "Shows the state of each shoal on this host: first the HAProxies and servers of a proxy or sidecar,\n"
+    "Shows the state of each shoal on this host: first the services and HAProxies of a proxy or sidecar,\n"
     "then each task's worker, its address, and whether it gets requests.\n\n"
     "Examples:\n"
     "  shoal status\n"

@@ -16,6 +16,7 @@
 #include "app/control/role_view.h"
 #include "app/control/server_queries.h"
 #include "app/control/servers_api.h"
+#include "app/control/services_api.h"
 #include "app/control/share_service.h"
 #include "app/control/stall_report.h"
 #include "app/control/status_desk.h"
@@ -44,7 +45,8 @@ class GossipControl {
   /// As GossipHandler::on_response; false when the answer is not to a question of this class.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
     return queries_.on_response(token, from, payload) || haproxies_.on_response(token, from, payload) ||
-           shares_.on_response(token, from, payload) || maintenance_api_.on_response(token, from, payload);
+           shares_.on_response(token, from, payload) || maintenance_api_.on_response(token, from, payload) ||
+           services_api_.on_response(token, from, payload);
   }
   /// As GossipHandler::on_member.
   void on_member(const serf::MemberEvent& event, const serf::Member* member) {
@@ -60,6 +62,8 @@ class GossipControl {
   [[nodiscard]] ServersResponder& servers_responder() { return servers_responder_; }
   [[nodiscard]] ReportResponder& report_responder() { return report_responder_; }
   [[nodiscard]] ReportSurvey& report_survey() { return maintenance_api_.survey(); }
+  /// Grows with each line of the log, whatever its level is set to.
+  [[nodiscard]] std::uint64_t events() const { return events_.next(); }
   [[nodiscard]] RenewApi& renewals() { return renew_api_; }
   [[nodiscard]] admin::ApiDispatcher& api() { return api_; }
 
@@ -90,6 +94,7 @@ class GossipControl {
   ReportResponder report_responder_;
   ShareService shares_;
   ServersApi servers_api_;
+  ServicesApi services_api_;
   SteerApi steer_api_;
   RenewApi renew_api_;
   MaintenanceApi maintenance_api_;

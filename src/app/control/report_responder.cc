@@ -86,6 +86,11 @@ void ReportResponder::arm_timer() {
 admin::SidecarReport ReportResponder::report_routes(std::string_view question, std::string_view from) {
   if (question == admin::kAskWithoutRight)
     return {{}, std::string(admin::kNeedsOperatorsToken), false, ErrorKind::kDenied};
+  if (question == admin::kAskServices) {
+    admin::SidecarReport report;
+    if (std::optional<admin::Services> own = view_->services(loop_.now())) report.services = std::move(own->services);
+    return report;
+  }
   const bool removes = question.starts_with(admin::kAskRemoval);
   const bool is_about_one = removes || question.starts_with(admin::kAskRoute);
   const bool looks_up = question.starts_with(admin::kAskLookup);

@@ -15,6 +15,7 @@
 
 #include "admin/sidecar_report.h"
 #include "announce/report_codec.h"
+#include "app/control/role_view.h"
 #include "base/log.h"
 #include "reactor/loop.h"
 #include "route/questions.h"
@@ -53,6 +54,8 @@ class ReportResponder {
 
   /// Until an owner is set, reports state that this sidecar manages no routes. The owner outlives this object.
   void set_route_owner(RouteOwner& owner) { routes_ = &owner; }
+  /// `view` gives the verdicts about services, and outlives this object.
+  void set_view(const RoleView& view) { view_ = &view; }
   /// Leaves the values of headers out of all reports, because one service must not learn another's secrets.
   void hide_options_of_tasks() { hides_options_of_tasks_ = true; }
   /// Builds the requested report, and calls `done` when `part` can return it. If the queue is full, the request is
@@ -88,6 +91,7 @@ class ReportResponder {
   reactor::Loop& loop_;
   Log& log_;
   RouteOwner* routes_ = nullptr;
+  const RoleView* view_ = nullptr;
   bool hides_options_of_tasks_ = false;
   std::function<void()> look_for_trouble_;
   std::vector<Waiting> waiting_;  // Both `waiting_` and `kept_` are ordered oldest first.

@@ -24,8 +24,6 @@ constexpr std::size_t kReportQueriesEach = 16;
 // A sidecar is reported as unresponsive once it has missed this many requests through etcd. One miss is not enough,
 // because each request waits only 1.5 s, and building a long report can take longer on a busy host.
 constexpr int kEtcdMissesMax = 3;
-// Each QueryClient in a process needs its own lane, which is a range of query ids.
-constexpr std::uint8_t kReportsLane = 3;
 
 constexpr const char* kReportIsLate = "its answer was not complete in time; try again";
 
@@ -33,12 +31,13 @@ admin::SidecarReport silence(std::string error) { return {{}, std::move(error), 
 
 }  // namespace
 
-ReportSurvey::ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own, HaproxyDirectory& haproxies)
+ReportSurvey::ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own, HaproxyDirectory& haproxies,
+                           Lane lane)
     : loop_(loop),
       gossip_(gossip),
       own_(own),
       haproxies_(haproxies),
-      queries_(loop, gossip, kReportQueriesMax, kReportsLane) {}
+      queries_(loop, gossip, kReportQueriesMax, static_cast<std::uint8_t>(lane)) {}
 
 void ReportSurvey::begin(std::string_view question, RuleStore* store, Done done,
                          std::optional<admin::SidecarReport> own) {

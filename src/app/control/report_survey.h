@@ -25,8 +25,12 @@ class ReportSurvey {
  public:
   using Done = std::function<void(const admin::ClusterReport&)>;
 
-  /// `own` answers for this node if it is a sidecar. All arguments must outlive this object.
-  ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own, HaproxyDirectory& haproxies);
+  // Each QueryClient in a process needs its own lane, which is a range of query ids.
+  enum class Lane : std::uint8_t { kCommands = 3, kServices = 7 };
+
+  /// `own` answers for this node if it is a sidecar. All references must outlive this object.
+  ReportSurvey(reactor::Loop& loop, GossipDriver& gossip, ReportResponder& own, HaproxyDirectory& haproxies,
+               Lane lane = Lane::kCommands);
 
   [[nodiscard]] bool is_busy() const { return done_ != nullptr; }
   /// Calls `done` once, with an entry for every sidecar, including those that are absent, silent or too old.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "admin/findings.h"
 #include "admin/health.h"
 #include "admin/servers.h"
+#include "admin/services.h"
 #include "admin/shares.h"
 #include "admin/status.h"
 #include "base/time.h"
@@ -44,6 +46,8 @@ class RoleView {
   [[nodiscard]] virtual std::vector<admin::BackendShares> shares(Instant /*now*/, std::string_view /*backend*/) const {
     return {};
   }
+  /// Returns nullopt unless the role is a sidecar.
+  [[nodiscard]] virtual std::optional<admin::Services> services(Instant /*now*/) const { return std::nullopt; }
   /// Makes the checks that are too slow to keep fresh all the time, and calls `done` once, inside the call or later.
   virtual void prepare_findings(const std::function<void()>& done) { done(); }
   /// What is wrong now, as far as this role knows.

@@ -118,7 +118,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
             [this] { tell_core([](auto& core, Instant now, auto& out) { core.recheck(now, out); }); }),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
-                 [](const announce::Steering&) { return Error{0, "this is a sidecar"}; }),
+                 [](const announce::Steering&) {
+                   return Error{0, "this is a sidecar"};
+                 }),
         own_tags_(loop_, gossip_, control_.shares(), stop_),
         pool_file_(loop_, log_),
         streams_(loop_, config.haproxy.sockets,
@@ -148,7 +150,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         ready_timer_(
             loop_, [this] { tell_core([](auto& core, Instant now, auto& out) { core.on_cluster_ready(now, out); }); }),
         stop_timer_(loop_, [this] { stop(Stop::Event::kTimeIsUp); }),
-        blocker_timer_(loop_, [] {}) {}
+        wake_timer_(loop_, [] {}) {}
 
   int run() {
     for (const std::string& warning : config_.warnings) log_.warn(warning);
@@ -236,8 +238,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     view_.set_trust(gossip_.trust());
     if (gossip_.trust() != nullptr) follow_token_holders(*gossip_.trust());
     if (etcd_ != nullptr) etcd_->start(*core_, control_, fate_.mark(), routing_.get());
-    failures_ = std::make_unique<FailureNotifier>(loop_, gossip_, etcd_.get(), *core_,
-                                              [this](std::string_view node, auto news) { tell_notice(node, news); });
+    failures_ = std::make_unique<FailureNotifier>(
+        loop_, gossip_, etcd_.get(), *core_, [this](std::string_view node, auto news) { tell_notice(node, news); });
     start_gate_ = std::make_unique<StartGateDriver>(
         loop_, config_, StartGateDriver::Sources{*core_, gossip_, etcd_.get(), config_writer_, control_.servers_api()});
     view_.set_start_gate(start_gate_.get());
@@ -465,6 +467,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     met_somebody_ = true;
     if (routing_ != nullptr) routing_->on_member(name, member);
     tell_member(kind, name, member);
+    view_.on_member_changed(loop_.now(), name);
   }
 
   void tell_member(serf::MemberEventKind kind, std::string_view name, const serf::Member* member) {
@@ -557,7 +560,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     configs_.poll();
     if (!stop_.is_asked()) start_gate_->poll();
     if (!stop_.is_asked()) blocker_log_.update(loop_.now(), view_.blockers(), log_);
-    blocker_timer_.at(stop_.is_asked() ? kNever : blocker_log_.next_deadline());
+    const Instant verdict_at = view_.follow_services(loop_.now(), control_.events());
+    wake_timer_.at(stop_.is_asked() ? kNever : earlier(verdict_at, blocker_log_.next_deadline()));
     reload_hints_.follow(*core_, [this](std::size_t proxy) { return streams_.sees_process(proxy); });
     if (!ready_armed_ && (gossip_.joined() || met_somebody_)) {
       ready_armed_ = true;
@@ -716,8 +720,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   ReloadHints reload_hints_;
   reactor::ConnectProbes probes_;
   reactor::HangUps lifelines_;
-  std::unique_ptr<SilenceMonitor> silence_;    // From `start` on.
-  std::unique_ptr<HangProbes> hangs_;          // From `start` on.
+  std::unique_ptr<SilenceMonitor> silence_;      // From `start` on.
+  std::unique_ptr<HangProbes> hangs_;            // From `start` on.
   std::unique_ptr<StartGateDriver> start_gate_;  // From `start` on.
   std::unique_ptr<CookieSecret> cookie_secret_;
   std::unique_ptr<FailureNotifier> failures_;  // From `start` until the end of the stop.
@@ -728,7 +732,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::Timer timer_;
   reactor::Timer ready_timer_;
   reactor::Timer stop_timer_;
-  reactor::Timer blocker_timer_;  // Only makes a turn of the loop.
+  reactor::Timer wake_timer_;  // Only makes a turn of the loop.
   std::array<bool, config::kSocketsMax> away_told_{};
   Instant started_{};
   bool file_told_ = false;

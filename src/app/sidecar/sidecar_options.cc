@@ -64,7 +64,7 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   options.policy.verify = config.haproxy.verify == config::Verify::kConnect || (is_checked && options.reads_only);
   options.writes_file = !config.haproxy.config_file.empty();
   options.publishes_traffic = !config.metrics.cloudwatch_namespace.empty();
-  options.meters_backends = options.publishes_traffic || config.http.bind.has_value();
+  options.meters_backends = true;
   options.is_proxy = config.proxy.is_on;
   if (options.is_proxy) options.answer_backend = route::kAnswerBackend;
   options.dry_run = config.haproxy.dry_run;

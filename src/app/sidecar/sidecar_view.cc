@@ -1,5 +1,6 @@
 #include "app/sidecar/sidecar_view.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <cstring>
 #include <string>
@@ -95,6 +96,7 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
   if (core_ == nullptr) return;
   status::fill_backends(*core_, key_lookup(), status);
   status::fill_rules(*core_, status);
+  status::fill_services(judge(now, servers(now)), status);
   for (admin::RuleRow& rule : status.rules) rule.is_from_settings = shares_.is_from_settings(rule.backend);
   status::fill_proxies(*core_, proxy_facts(now), status);
   if (routing_ != nullptr) routing_->amend(status);
@@ -109,8 +111,14 @@ std::vector<admin::Server> SidecarView::servers(Instant now) const {
   if (core_ == nullptr) return {};
   std::vector<status::ListedServer> rows = status::list_servers(*core_, now, key_lookup());
   for (status::ListedServer& row : rows) {
+    if (row.reason.empty() && row.task != nullptr && hung_servers_.is_hung_at(row.task->endpoint())) {
+      row.reason = "it hangs";
+    }
     const bool has_known_tags = row.task != nullptr && tags_.find(*row.task, "role").has_value();
-    if (has_known_tags) row.tags = tags_.of(*row.task);
+    if (!has_known_tags) continue;
+    row.tags = tags_.of(*row.task);
+    const std::string_view failure = status::worker_failure_of(*row.task, tags_);
+    if (!failure.empty()) row.reason.append(row.reason.empty() ? "" : "; ").append("its worker ").append(failure);
   }
   std::vector<admin::Server> out(rows.begin(), rows.end());
   if (routing_ != nullptr) routing_->amend(out);
@@ -139,15 +147,58 @@ std::vector<admin::BackendShares> SidecarView::shares(Instant now, std::string_v
   return out;
 }
 
+bool SidecarView::reaches_a_haproxy() const {
+  for (std::size_t i = 0; i < core_->proxies(); ++i) {
+    if (core_->proxy_up(i)) return true;
+  }
+  return false;
+}
+
+bool SidecarView::is_stopping_with_haproxy() const {
+  if (reaches_a_haproxy()) return false;
+  // The parent stops the sidecar only after HAProxy, which has closed its sockets and is finishing its requests.
+  const haproxy::RuntimeSession& session = core_->session(0);
+  return stop_.is_asked() ||
+         (!config_.haproxy.command.empty() && session.has_old() && session.nobody_since() != kNever);
+}
+
+admin::Services SidecarView::judge(Instant now, const std::vector<admin::Server>& rows) const {
+  if (is_stopping_with_haproxy()) return admin::summarized({});
+  // A verdict costs some microseconds for each route and task, so this keeps the unasked ones below 1% of a core.
+  constexpr Duration kPausePerRow = 1ms;
+  const admin::RouteList all = routing_ != nullptr ? routing_->list() : admin::RouteList{};
+  next_verdict_at_ = now + kPausePerRow * static_cast<int>(all.routes.size() + core_->registry().size());
+  return book_.update(now, {*core_, tags_, hung_servers_, all, rows, !config_.acme.email.empty()});
+}
+
+std::optional<admin::Services> SidecarView::services(Instant now) const {
+  return core_ == nullptr ? admin::summarized({}) : judge(now, servers(now));
+}
+
+Instant SidecarView::follow_services(Instant now, std::uint64_t events) {
+  constexpr Duration kVerdictPause = 1s;
+  if (now < next_verdict_at_) return events == judged_events_ ? kNever : next_verdict_at_;
+  const std::uint64_t fingerprint = book_.fingerprint(now, *core_, hung_servers_);
+  if (events != judged_events_ || fingerprint != judged_fingerprint_) static_cast<void>(judge(now, {}));
+  judged_events_ = events;
+  judged_fingerprint_ = fingerprint;
+  next_verdict_at_ = std::max(next_verdict_at_, now + kVerdictPause);
+  return kNever;
+}
+
 void SidecarView::prepare_findings(const std::function<void()>& done) {
   core_ == nullptr || routing_ == nullptr ? done() : routing_->prepare_findings(done);
 }
 
 void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>& out) const {
   if (core_ == nullptr) return;
+  if (is_stopping_with_haproxy()) {
+    return out.push_back(admin::intended_finding("HAProxy", "it is stopping with shoal", "it takes no new requests"));
+  }
   for (const admin::Blocker& blocker : blockers()) out.push_back(finding_of(blocker));
+  // Without any HAProxy, the blockers have said all that there is to say about every service.
+  if (reaches_a_haproxy()) add_findings(judge(now, servers(now)), out);
   status::find_in_sidecar(*core_, config_.haproxy, now, reactor::wall_clock_ms(), out);
-  hung_servers_.find_trouble(*core_, out);
   for (const admin::BackendShares& backend : shares(now, {})) status::add_share_findings(backend, out);
   status::find_pending_tags(*core_, tags_, out);
   configs_.add_findings(out);
@@ -166,6 +217,7 @@ void SidecarView::measure(Instant now, admin::Exposition& out) const {
   const admin::RouteList all = routes();
   status::measure_sidecar(out, *core_, config_.haproxy, all, hung_servers_, labels_, now,
                           std::chrono::milliseconds(reactor::wall_clock_ms()));
+  status::measure_services(judge(now, {}), out);
   dropped_logs_.measure(out);
   if (!config_.haproxy.command.empty()) haproxy_log_output(config_, *core_).measure(out);
   status::measure_shares(out, shares(now, {}));

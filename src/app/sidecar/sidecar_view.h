@@ -22,6 +22,7 @@
 #include "reactor/system.h"
 #include "sidecar/core.h"
 #include "sidecar/stop.h"
+#include "status/services/service_book.h"
 #include "status/sidecar/dropped_logs.h"
 #include "status/sidecar/hung_servers.h"
 #include "status/sidecar/sidecar_metrics.h"
@@ -59,6 +60,12 @@ class SidecarView final : public RoleView {
   void set_state_file(const PoolFile* file) { state_file_ = file; }
   /// Call this after each iteration of the event loop, once there is a core.
   void count_dropped_logs(Instant now, Log& log);
+  /// Call this after each iteration of the event loop, once there is a core, and at the time that it returns. It judges
+  /// the services if anything has happened, so that a verdict has its true age when somebody asks. `events` counts the
+  /// lines of the log.
+  [[nodiscard]] Instant follow_services(Instant now, std::uint64_t events);
+  /// REQUIRES: the core exists, and knows of the change.
+  void on_member_changed(Instant now, std::string_view node) { book_.observe(now, *core_, tags_, node); }
   [[nodiscard]] status::HungServers& hung_servers() { return hung_servers_; }
   /// REQUIRES: the core exists. `loop` must outlive this object.
   void handle_requests(admin::ApiDispatcher& api, const reactor::Loop& loop) const;
@@ -83,6 +90,7 @@ class SidecarView final : public RoleView {
   [[nodiscard]] std::vector<admin::Server> servers(Instant now) const override;
   [[nodiscard]] std::string_view doubt_about_servers(Instant now) const override;
   [[nodiscard]] std::vector<admin::BackendShares> shares(Instant now, std::string_view backend) const override;
+  [[nodiscard]] std::optional<admin::Services> services(Instant now) const override;
   void prepare_findings(const std::function<void()>& done) override;
   void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const override;
   void recheck() override {
@@ -97,6 +105,11 @@ class SidecarView final : public RoleView {
   [[nodiscard]] admin::EtcdStatus etcd_status(Instant now) const;
   [[nodiscard]] status::KeyLookup key_lookup() const;
   [[nodiscard]] admin::RouteList routes() const;
+  // The next three require that the core exists.
+  [[nodiscard]] bool reaches_a_haproxy() const;
+  [[nodiscard]] bool is_stopping_with_haproxy() const;
+  /// `rows` may be empty if the reasons are not needed.
+  [[nodiscard]] admin::Services judge(Instant now, const std::vector<admin::Server>& rows) const;
 
   const config::Config& config_;
   const sidecar::Core* const& core_;
@@ -116,6 +129,10 @@ class SidecarView final : public RoleView {
   std::function<void()> recheck_;
   status::DroppedLogs dropped_logs_;
   status::HungServers hung_servers_;
+  mutable status::ServiceBook book_;  // Each question records the verdicts that it finds.
+  mutable Instant next_verdict_at_{};
+  std::uint64_t judged_events_ = 0;
+  std::uint64_t judged_fingerprint_ = 0;
   mutable status::LabelsByHaproxy labels_;  // Each scrape continues the series of the last one.
   std::uint32_t shown_ = UINT32_MAX;
   FixedString<160> line_;

@@ -1,5 +1,6 @@
 #include "app/task/failure_trace.h"
 
+#include <csignal>
 #include <utility>
 
 #include "reactor/system.h"
@@ -15,7 +16,8 @@ constexpr Duration kTraceJoinPoll = 20ms;
 /// Describes a failure so as to complete the sentence "its worker ...". Returns "" if `note` is not a worker failure.
 std::string worker_failure_text(const task::Note& note) {
   const std::string status = "status " + std::to_string(note.number);
-  if (note.kind == task::Note::Kind::kWorkerExited) return "exited with " + status;
+  const char* const hint = note.number == 128 + SIGKILL ? " (killed, perhaps for lack of memory)" : "";
+  if (note.kind == task::Note::Kind::kWorkerExited) return "exited with " + status + hint;
   if (note.kind == task::Note::Kind::kWorkerNotStarted) return "could not be run (" + status + ")";
   if (note.kind == task::Note::Kind::kStartCancelled) return "was not started, because worker.before failed";
   return note.kind == task::Note::Kind::kNotReadyInTime ? "was not ready within worker.ready_timeout" : "";

@@ -617,7 +617,14 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskView::Source view_source() {
     return {[this] { return view_facts(); }, [this](Instant now, admin::TaskStatus& out) { fill_status(now, out); },
             [this]() -> const status::WorkerTrouble& { return workers_->trouble(); },
-            [this] { return closer_.troubles(); }};
+            [this] { return closer_.troubles(); }, [this] { recheck_refused_reload(); }};
+  }
+
+  /// A symlink that has moved along with the refused settings is still a fault when they are undone.
+  void recheck_refused_reload() {
+    std::optional<std::string> moved_link, fix;
+    if (!reload_.refusal().empty()) releases_.describe_links(moved_link, fix);
+    if (!moved_link) reload_.recheck_refusal();
   }
 
   [[nodiscard]] task::Supervisor::State shown_state() const {

@@ -23,6 +23,7 @@ class TaskView final : public RoleView {
     std::function<void(Instant now, admin::TaskStatus& out)> fill;
     std::function<const status::WorkerTrouble&()> worker_trouble;  // Of one that is not ready yet.
     std::function<std::vector<status::WorkerTrouble>()> open_ports;
+    std::function<void()> recheck;
   };
 
   TaskView(Announcements& announcements, const config::Config& config, Source source);
@@ -41,6 +42,7 @@ class TaskView final : public RoleView {
   [[nodiscard]] bool has_fresh_servers(Instant since) const override { return is_fresh(since); }
   [[nodiscard]] std::vector<admin::Server> servers(Instant now) const override;
   void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const override;
+  void recheck() override { source_.recheck(); }
   void measure(Instant now, admin::Exposition& out) const override;
 
  private:

@@ -7,6 +7,8 @@
 #include "base/json.h"
 #include "cli/client/member_views.h"
 #include "cli/control_text.h"
+#include "cli/show/control_answer.h"
+#include "cli/show/services_text.h"
 #include "cli/tasks/task_names.h"
 #include "cli/tasks/task_table.h"
 #include "config/text.h"
@@ -45,6 +47,7 @@ std::string explanation_json(const Explanation& found, const admin::RouteList& r
   json.begin_object();
   json.members_of(admin::to_json(found.servers));
   if (!routes.routes.empty()) json.members_of(admin::to_json(routes));
+  if (!found.services.services.empty()) json.members_of(admin::to_json(found.services.services));
   if (!found.why.text.empty()) json.text("reason", found.why.text);
   json.key("events");
   json.begin_array();
@@ -58,6 +61,9 @@ std::string explanation_text(const Explanation& found, const admin::RouteList& r
   std::string out;
   for (const admin::Server& server : found.servers) {
     out += server_lines(server, has_colours);
+    if (const admin::Service* const service = found.services.find(server.pool)) {
+      out += "  service  " + verdict_text(*service, has_colours) + "\n";
+    }
     for (const admin::RouteRow& row : routes.routes) {
       if (row.backend == server.pool) out += "  route    " + plain_text(row.route) + "\n";
     }
@@ -115,11 +121,21 @@ Outcome nothing_to_explain(const std::string& name, const std::vector<admin::Ser
 
 Outcome tell_explanation(Explanation found, admin::RouteList routes, Format format) {
   if (found.servers.empty() && found.why.text.empty()) found.why.text = "no member or key has this name any more";
-  std::erase_if(routes.routes, [&found](const admin::RouteRow& row) {
+  const auto is_of_other_backend = [&found](const auto& row) {
     return std::none_of(found.servers.begin(), found.servers.end(),
                         [&row](const auto& server) { return server.pool == row.backend; });
-  });
+  };
+  std::erase_if(routes.routes, is_of_other_backend);
+  std::erase_if(found.services.services, is_of_other_backend);
   return {0, format.json ? explanation_json(found, routes) : explanation_text(found, routes, format.has_colours), {}};
+}
+
+Outcome tell_service(const admin::Service& service, std::vector<admin::Server> all, Format format) {
+  std::erase_if(all, [&service](const admin::Server& server) { return server.pool != service.backend; });
+  if (format.json) return tell_servers(std::move(all), {service}, format, {}, {});
+  std::string out = "the service " + verdict_text(service, format.has_colours) + "\n";
+  if (!service.fix.empty()) out += "  fix      " + plain_text(service.fix) + "\n";
+  return {0, all.empty() ? out : out + "\n" + servers_text(all, format.has_colours), {}};
 }
 
 }  // namespace shoal::cli

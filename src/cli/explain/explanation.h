@@ -8,6 +8,7 @@
 #include "admin/api.h"
 #include "admin/route_list.h"
 #include "admin/servers.h"
+#include "admin/services.h"
 #include "cli/outcome.h"
 #include "cli/show/event_text.h"
 
@@ -26,6 +27,7 @@ struct Explanation {
   std::vector<admin::Server> servers{};
   std::vector<ShownEvent> events{};
   TaskReason why{};
+  admin::Services services{};  // Only the verdicts about the backends of `servers` are shown.
 
   [[nodiscard]] bool is_empty() const { return servers.empty() && events.empty() && why.text.empty(); }
 };
@@ -43,5 +45,8 @@ struct Explanation {
 
 /// Formats the explanation, including the routes that lead to its servers.
 [[nodiscard]] Outcome tell_explanation(Explanation found, admin::RouteList routes, Format format);
+
+/// Formats the verdict about a service, and its tasks among `all`.
+[[nodiscard]] Outcome tell_service(const admin::Service& service, std::vector<admin::Server> all, Format format);
 
 }  // namespace shoal::cli

@@ -2,12 +2,22 @@
 
 #include "base/json.h"
 #include "cli/control_text.h"
+#include "cli/show/services_text.h"
 #include "cli/tasks/task_choice.h"
 
 namespace shoal::cli {
 namespace {
 
+/// Returns the service if the request reaches a worker, and the service is not well.
+const admin::Service* ill_service_of(const UrlVerdict& verdict) {
+  const bool is_ill = verdict.result == UrlResult::kServed && verdict.service && !verdict.service->is_serving();
+  return is_ill ? &*verdict.service : nullptr;
+}
+
 std::string url_headline(const UrlVerdict& verdict) {
+  if (const admin::Service* const ill = ill_service_of(verdict)) {
+    return "reaches a service that is " + plain_text(ill->phrase());
+  }
   if (verdict.result == UrlResult::kRedirected) {
     return "is redirected (" + std::to_string(verdict.status) + ") to " + plain_text(verdict.location);
   }
@@ -57,6 +67,7 @@ std::string url_verdict_json(const UrlVerdict& verdict) {
   json.members_of(admin::to_json(taken));
   write_list("nearest", verdict.nearest);
   json.members_of(admin::to_json(verdict.servers));
+  if (verdict.service) json.members_of(admin::to_json(std::vector{*verdict.service}));
   write_list("notes", verdict.notes);
   json.end_object();
   return out + "\n";
@@ -69,13 +80,16 @@ std::string url_verdict_text(const UrlVerdict& verdict, Format format) {
   if (format.json) return url_verdict_json(verdict);
   std::string out = verdict.url;
   if (!verdict.redirect.empty()) out += " is redirected (308), because its host has a certificate\n" + verdict.redirect;
-  const Tone tone = verdict.result < UrlResult::kHeld ? Tone::kGood : Tone::kBad;
+  const admin::Service* const ill = ill_service_of(verdict);
+  Tone tone = verdict.result < UrlResult::kHeld ? Tone::kGood : Tone::kBad;
+  if (ill != nullptr) tone = tone_of_service(*ill);
   out += " " + toned(url_headline(verdict), tone, format.has_colours) + "\n";
   const auto add_line = [&out](std::string_view label, std::string_view text) {
     if (!text.empty())
       out.append("  ").append(label).append(9 - label.size(), ' ').append(plain_text(text)).append("\n");
   };
   add_line("why", verdict.reason);
+  if (verdict.service) add_line("service", verdict_text(*verdict.service, false));
   if (verdict.route) {
     add_line("route", verdict.route->route + (verdict.route->strip_prefix ? ", whose path is stripped" : ""));
     add_line("backend", verdict.route->backend);
@@ -92,7 +106,7 @@ std::string url_verdict_text(const UrlVerdict& verdict, Format format) {
     add_line("", "and " + std::to_string(verdict.servers.size() - kTasksShown) + " more; `shoal servers` lists all");
   }
   for (const std::string& note : verdict.notes) add_line("note", note);
-  add_line("fix", verdict.fix);
+  add_line("fix", ill != nullptr ? ill->fix : verdict.fix);
   return out;
 }
 

@@ -11,6 +11,7 @@
 #include "admin/api.h"
 #include "admin/route_list.h"
 #include "admin/servers.h"
+#include "admin/services.h"
 #include "route/url.h"
 
 namespace shoal::cli {
@@ -54,6 +55,7 @@ struct UrlVerdict {
   std::vector<admin::Server> servers{};  // These are the servers of the route's backend.
   std::vector<std::string> notes{};
   std::string location{};  // For kRedirected, this is the URL to which an option of the route sends the client.
+  std::optional<admin::Service> service{};  // This is the verdict about the route's backend.
 };
 
 /// `lookup` and `servers` must come from the same proxy. `members` is needed because a task that has never been ready

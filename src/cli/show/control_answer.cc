@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <tuple>
 
 #include "admin/api.h"
+#include "base/json.h"
 #include "base/pattern.h"
 #include "cli/client/member_views.h"
 #include "cli/control_text.h"
 #include "cli/show/event_text.h"
+#include "cli/show/services_text.h"
 #include "cli/show/status_text.h"
 #include "cli/tasks/task_choice.h"
 
@@ -87,17 +90,30 @@ Outcome tell_members(const ControlReply& reply, Format format, const MemberFilte
   return out;
 }
 
-Outcome tell_servers(const ControlReply& reply, Format format, const std::string& pattern,
-                     const std::vector<std::string>& tags) {
-  std::vector<admin::Server> servers;
-  if (!read_answer(reply, servers)) return tell_failure(reply);
+Outcome tell_servers(std::vector<admin::Server> servers, std::vector<admin::Service> services, Format format,
+                     const std::string& pattern, const std::vector<std::string>& tags) {
   Outcome out;
   std::erase_if(servers, [&](const admin::Server& server) { return !is_asked_for(pattern, tags, server); });
+  std::set<std::string_view> backends;
+  for (const admin::Server& server : servers) backends.insert(server.pool);
+  std::erase_if(services, [&](const admin::Service& service) {
+    const bool is_named = pattern.empty() ? tags.empty() : fits_pattern(pattern, service.backend);
+    return !is_named && !backends.contains(service.backend);
+  });
   std::sort(servers.begin(), servers.end(), [](const admin::Server& a, const admin::Server& b) {
     return std::forward_as_tuple(a.pool, a.node, a.key, a.server, a.told_by.text()) <
            std::forward_as_tuple(b.pool, b.node, b.key, b.server, b.told_by.text());
   });
-  out.out = format.json ? admin::to_json(servers) + "\n" : servers_text(servers, format.has_colours);
+  if (!format.json) {
+    out.out = servers_text(servers, format.has_colours) + ill_services_text(services, format.has_colours);
+    return out;
+  }
+  JsonWriter json(out.out);
+  json.begin_object();
+  json.members_of(admin::to_json(servers));
+  if (!services.empty()) json.members_of(admin::to_json(services));
+  json.end_object();
+  out.out += "\n";
   return out;
 }
 

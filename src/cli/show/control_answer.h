@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "admin/servers.h"
+#include "admin/services.h"
 #include "cli/client/control_reply.h"
 #include "cli/outcome.h"
 
@@ -36,8 +38,8 @@ template <typename Answer>
 [[nodiscard]] Outcome tell_members(const ControlReply& reply, Format format, const MemberFilter& filter);
 /// Lists the servers that have all `tags`. If `pattern` is not empty, a server's name, task, etcd key, backend, address
 /// or state must also match it.
-[[nodiscard]] Outcome tell_servers(const ControlReply& reply, Format format, const std::string& pattern,
-                                   const std::vector<std::string>& tags);
+[[nodiscard]] Outcome tell_servers(std::vector<admin::Server> servers, std::vector<admin::Service> services,
+                                   Format format, const std::string& pattern, const std::vector<std::string>& tags);
 [[nodiscard]] Outcome tell_events(const ControlReply& reply, Format format);
 [[nodiscard]] Outcome tell_key_list(const ControlReply& reply, Format format);
 [[nodiscard]] Outcome tell_key_change(const ControlReply& reply, Format format);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/control_text.h"
+#include "cli/show/status_text.h"
 
 namespace shoal::cli {
 namespace {
@@ -24,6 +25,7 @@ std::string findings_text(const std::vector<admin::Finding>& findings, const std
   for (const admin::Finding& finding : findings) {
     out += toned(plain_text(finding.about), tone_of(finding), has_colours) + ": " + plain_text(finding.seen) + " [" +
            plain_text(finding.severity.text()) + "]\n";
+    if (finding.since_ms) out += "  since   " + age_text(*finding.since_ms) + " ago\n";
     if (!finding.matters.empty()) out += "  impact  " + plain_text(finding.matters) + "\n";
     if (!finding.fix.empty()) out += "  fix     " + plain_text(finding.fix) + "\n";
     const bool is_clear = !names_nodes || finding.node.empty() || finding.node == finding.about;

@@ -5,6 +5,7 @@
 
 #include "base/no_backend.h"
 #include "cli/control_text.h"
+#include "cli/show/services_text.h"
 
 namespace shoal::cli {
 namespace {
@@ -35,6 +36,10 @@ void add_common(const admin::Status& s, Rows& rows, bool has_colours) {
   const std::string role = s.sidecar && s.sidecar->is_proxy ? "proxy" : plain_text(s.role);
   rows.push_back({"node", plain_text(s.name) + ", " + role + ", shoal " + plain_text(s.version)});
   rows.push_back({"process", std::to_string(s.pid) + ", up " + age_text(s.uptime_ms)});
+  if (s.sidecar && !s.sidecar->services.empty()) {
+    const Tone tone = tone_of_service(s.sidecar->services.front());
+    rows.push_back({"services", toned(plain_text(s.sidecar->summary), tone, has_colours)});
+  }
   rows.push_back({"healthy", verdict(s.health, has_colours)});
   rows.push_back({"ready", verdict(s.ready, has_colours, s.health.healthy && s.task && s.task->by_hand)});
   for (const admin::Blocker& blocker : s.blockers) {
@@ -285,7 +290,7 @@ std::string status_text(const admin::Status& status, bool has_colours) {
   if (status.task) out += services_text(*status.task) + sidecars_text(*status.task);
   if (status.sidecar) {
     const admin::SidecarStatus& sidecar = *status.sidecar;
-    out += proxies_text(sidecar) + rules_text(sidecar);
+    out += ill_services_text(sidecar.services, has_colours) + proxies_text(sidecar) + rules_text(sidecar);
     out += (sidecar.etcd || has_several_of_one(sidecar) ? backends_text(sidecar) : "") + refused_text(sidecar) +
            servers_text("HELD IN ROTATION", sidecar.held, sidecar.held_left_out) +
            servers_text("UNMANAGED SERVER AT A TASK'S ADDRESS", sidecar.foreign, 0) + config_errors_text(sidecar);

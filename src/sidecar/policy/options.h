@@ -78,7 +78,7 @@ struct Options {
   // True if the sidecar only reads from HAProxy, which gets its servers from the configuration file.
   bool reads_only = false;
   bool writes_file = false;        // True if haproxy.config_file is set.
-  bool meters_backends = false;    // True if http.bind or metrics.cloudwatch_namespace is set.
+  bool meters_backends = false;    // This is false only in tests whose model of HAProxy counts no requests.
   bool publishes_traffic = false;  // True if metrics.cloudwatch_namespace is set.
   bool is_proxy = false;           // True if `shoal proxy` has written HAProxy's configuration.
   // In a proxy, this backend sends the answers of the route option `respond`. Their status is never a failure.

@@ -75,6 +75,7 @@ void ServerTraffic::on_counters(Instant now, const haproxy::CountRow& row) {
   const bool has_base = read_at_ != kNever && (id_ == 0 || id_ == row.id);
   if (!has_base) ledger_.set_base(row);
   last_ = ledger_.add(row);
+  total_ = std::max(total_ + last_.started, ledger_.started());
   totals_ += last_;
   totals_.asked += row.is_http ? last_.started : 0;
   totals_.answers += row.is_http ? last_.timed : 0;

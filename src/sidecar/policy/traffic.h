@@ -61,10 +61,11 @@ class ServerTraffic {
     std::uint32_t answers = 0;  // Counts the HTTP responses that have begun.
   };
   [[nodiscard]] const Totals& totals() const { return totals_; }
+  /// Returns the number of attempts that have begun, in all HAProxy processes.
+  [[nodiscard]] std::uint64_t total() const { return total_; }
 
   // These accessors return values from the last reading.
   [[nodiscard]] std::uint64_t in_flight() const { return in_flight_; }
-  [[nodiscard]] std::uint64_t total() const { return ledger_.started(); }
   [[nodiscard]] std::uint32_t response_ms() const { return response_ms_; }
   [[nodiscard]] bool is_read() const { return id_ != 0; }
   [[nodiscard]] bool is_http() const { return is_http_; }
@@ -113,6 +114,7 @@ class ServerTraffic {
 
   Ledger ledger_;
   std::uint64_t in_flight_ = 0;
+  std::uint64_t total_ = 0;
   Instant read_at_ = kNever;  // kNever means that there is no baseline reading.
   Instant answered_at_ = kNever;
   Instant started_at_{};  // A reading last showed a new request at this time.

@@ -44,6 +44,19 @@ std::int64_t errors_in(const haproxy::CountRow& row) {
   return static_cast<std::int64_t>(row.is_http ? totals.status_5xx - row.status_other : totals.refused + totals.broken);
 }
 
+/// Returns the responses that the row has beyond `counted`, and adds them to that.
+ClientTraffic::Responses new_responses(const haproxy::CountRow& row, ClientTraffic::Responses& counted) {
+  const haproxy::Totals& totals = row.totals;
+  const auto rise = [](std::uint64_t& sum, std::uint64_t to) { return to > sum ? to - std::exchange(sum, to) : 0; };
+  if (!row.is_http) {
+    const std::uint64_t others = row.in_flight + totals.refused + totals.broken;
+    return {rise(counted.all, totals.started - std::min(totals.started, others))};
+  }
+  // HAProxy may count the end of each tunnel, such as a WebSocket, as a response that broke off.
+  const std::uint64_t broken_off = totals.server_aborts - std::min(totals.server_aborts, totals.status_1xx);
+  return {rise(counted.all, totals.answered + totals.status_4xx), rise(counted.broken_off, broken_off)};
+}
+
 /// Returns true if the backends report more requests than the process has ever handled. That happens with `stats-file`,
 /// which makes a new process start with its predecessor's counters.
 bool has_inherited_counters(std::string_view reply, std::uint32_t streams) {
@@ -166,6 +179,7 @@ void BackendMeter::read(Instant now, Process& process, std::string_view reply) {
     const std::int64_t all_errors = errors_in(row) - errors_in(hand_over);
     const std::int64_t requests = all_requests - std::exchange(counters.requests, all_requests);
     const std::int64_t errors = all_errors - std::exchange(counters.errors, all_errors);
+    const ClientTraffic::Responses answered = new_responses(row, counters.responses);
 
     Backend& backend = entry_of(backends_, row.backend);
     backend.was_read = true;
@@ -178,7 +192,8 @@ void BackendMeter::read(Instant now, Process& process, std::string_view reply) {
       counters.ledger.set_base(row);
       continue;
     }
-    backend.clients.add(now, requests, errors);
+    backend.clients.add(now, requests, errors, answered);
+    if (servers_before == 0 && backend.servers > 0) backend.clients.end_errors();
     BackendTraffic& traffic = backend.traffic;
     traffic.requests += requests;
     traffic.errors += errors;
@@ -201,7 +216,7 @@ void BackendMeter::read_early_failures(Instant now, std::string_view reply) {
     Backend& backend = entry_of(backends_, key == options_.answer_backend ? haproxy::kFailureTable : key);
     backend.was_read = true;
     backend.is_published = backend.is_published || options_.policy.pools.empty();
-    backend.clients.add(now, failures, failures);
+    backend.clients.add(now, failures, failures, {});
     // These requests are no load for the tasks, so they are left out of `requests_per_task`.
     backend.traffic.requests += failures;
     backend.traffic.errors += failures;

@@ -1,4 +1,4 @@
-// BackendMeter counts the traffic of each backend of one HAProxy, for CloudWatch, the metrics and the status page.
+// BackendMeter counts the traffic of each backend of one HAProxy, for the verdicts, the metrics and CloudWatch.
 //
 // It reads the backend rows of `show stat`, whereas RequestCounter reads the server rows. A backend row counts a
 // retried request only once, keeps the requests of deleted servers, and includes the 503s that HAProxy sends when there
@@ -53,8 +53,15 @@ class BackendMeter {
 
   /// Returns null if the backend has not been read.
   [[nodiscard]] const ClientTraffic* clients_of(std::string_view backend) const;
+  template <typename Visit>
+  void each_clients(Visit&& visit) const {
+    for (const auto& [name, backend] : backends_) visit(backend.clients);
+  }
   /// Returns the number of servers in rotation, including static ones but no backups, if the backend has been read.
   [[nodiscard]] std::optional<std::uint32_t> servers_of(std::string_view backend) const;
+
+  /// Returns since when HAProxy has not answered, or kNever.
+  [[nodiscard]] Instant down_since() const { return down_since_; }
 
   /// Schedules an immediate reading of all HAProxy processes.
   void read_now(Instant now);
@@ -71,6 +78,7 @@ class BackendMeter {
     std::uint64_t started = 0;
     std::int64_t requests = 0;
     std::int64_t errors = 0;
+    ClientTraffic::Responses responses;
     std::uint32_t early_failures = 0;  // This is the backend's entry in haproxy::kFailureTable.
     Ledger ledger;
   };

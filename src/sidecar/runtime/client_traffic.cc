@@ -11,8 +11,12 @@ std::uint32_t ClientTraffic::Rising::add(std::int64_t count) {
   return static_cast<std::uint32_t>(std::min<std::int64_t>(rise, UINT32_MAX));
 }
 
-void ClientTraffic::add(Instant now, std::int64_t requests, std::int64_t failures) {
+void ClientTraffic::add(Instant now, std::int64_t requests, std::int64_t failures, Responses responses) {
   const Bucket more{requests_.add(requests), failures_.add(failures)};
+  const std::uint64_t broken_off = std::min(responses.broken_off, responses.all);
+  errors_.add(now, responses.all - broken_off, more.failures + broken_off);
+  if (responses.all > 0) served_at_ = now;
+  if (more.failures + broken_off > 0) served_at_ = kNever;
   if (more.requests == 0 && more.failures == 0) return;
   // The requests have come at some time since the last reading, which is usually a second ago.
   if (bucket(now, 0).requests == 0 && bucket(now, 1).requests == 0) busy_since_ = now - 1s;

@@ -29,11 +29,10 @@ class RouteGroup {
 
   /// Returns null if no route has the problem.
   [[nodiscard]] const RouteRow* first() const { return first_; }
-  [[nodiscard]] std::size_t others() const { return count_ - 1; }
   /// REQUIRES: first() is not null.
   [[nodiscard]] admin::Finding finding(std::string seen, std::string matters, std::string fix,
                                        admin::Severity severity = admin::kWarning) const {
-    if (others() > 0) seen += " (and " + std::to_string(others()) + " more like it)";
+    if (count_ > 1) seen += " (and " + std::to_string(count_ - 1) + " more like it)";
     return {first_->route, std::move(seen), std::move(matters), std::move(fix), severity, first_->backend};
   }
 
@@ -154,29 +153,10 @@ route::PlaceholderNote placeholder_note_of(const RouteRow& row) {
   return {};
 }
 
-void add_maintenance_findings(const admin::RouteList& all, std::vector<admin::Finding>& out) {
-  std::set<std::string_view> told;
-  for (const RouteRow& row : all.routes) {
-    if (row.state != admin::RouteState::kMaintenance || !told.insert(row.backend).second) continue;
-    admin::Finding& finding = out.emplace_back(admin::intended_finding(
-        "the backend " + row.backend, "an operator has put it into maintenance", "its requests get 503"));
-    finding.fix = "end that with `shoal ready --backend " + row.backend + "`";
-    finding.backend = row.backend;
-    finding.is_about_phrase = true;
-  }
-}
-
 }  // namespace
 
 void add_route_findings(const admin::RouteList& all, const std::set<std::string, std::less<>>& own_backends,
                         std::vector<admin::Finding>& out) {
-  const RouteGroup empty(all, [](const RouteRow& row) { return row.state == admin::RouteState::kEmpty; });
-  if (const RouteRow* const row = empty.first()) {
-    const std::string more = empty.others() > 0 ? ", nor have " + std::to_string(empty.others()) + " more" : "";
-    const std::string loss = is_protected(*row) ? ", which also ends its auth or allow" : "";
-    out.push_back({row->route, "the route has no task" + more, "its requests get 503",
-                   "start its tasks, or remove it with `shoal routes --remove`" + loss, admin::kWarning, row->backend});
-  }
   const RouteGroup locked(all, [](const RouteRow& row) { return row.fault.has_value(); });
   if (const RouteRow* const row = locked.first()) {
     out.push_back(locked.finding(row->fault.value_or(""), "its requests get 503", "", admin::kError));
@@ -207,7 +187,6 @@ void add_route_findings(const admin::RouteList& all, const std::set<std::string,
     const route::PlaceholderNote note = placeholder_note_of(*row);
     out.push_back(copied.finding(note.fault, "the header does not have the value that is meant", note.fix));
   }
-  add_maintenance_findings(all, out);
 }
 
 void add_bypass_findings(const admin::RouteList& all, const route::Router& router, std::vector<admin::Finding>& out) {

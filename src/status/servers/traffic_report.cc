@@ -13,6 +13,10 @@ unsigned whole_seconds(Duration time) {
   return static_cast<unsigned>((to_ms(std::max(time, Duration{})) + 999) / 1000);
 }
 
+bool is_stalled(const sidecar::Server& server) {
+  return server.outlier().is_stalled() && server.traffic().waiting_since() != kNever;
+}
+
 void add_counts(Instant now, const sidecar::ServerTraffic& from, admin::Traffic& to) {
   constexpr std::size_t kBuckets = sidecar::ServerTraffic::kBuckets;
   const admin::Totals sum = to.totals.value_or(admin::Totals{});
@@ -45,14 +49,18 @@ void add_counts(Instant now, const sidecar::ServerTraffic& from, admin::Traffic&
 }  // namespace
 
 bool is_failing(Instant now, const sidecar::Server& server) {
-  const bool is_stalled = server.outlier().is_stalled() && server.traffic().waiting_since() != kNever;
-  return server.observed().in_rotation() && (is_stalled || server.traffic().is_failing(now));
+  return server.observed().in_rotation() && (is_stalled(server) || server.traffic().is_failing(now));
+}
+
+bool fails_clients(Instant now, const sidecar::Server& server) {
+  const sidecar::Tally recent = server.traffic().recent(now);
+  return is_failing(now, server) && (is_stalled(server) || recent.errors > recent.retries);
 }
 
 void TrafficReport::add(Instant now, const sidecar::Server& server) {
   add_counts(now, server.traffic(), traffic);
   const sidecar::Tally recent = server.traffic().recent(now);
-  admin::Severity gravity = admin::kWarning;
+  const bool is_error = !server.ejection.is_active() && fails_clients(now, server);
   char text[224];
   if (server.ejection.is_active()) {
     is_ejected = true;
@@ -65,18 +73,16 @@ void TrafficReport::add(Instant now, const sidecar::Server& server) {
     is_slow = found == sidecar::Outlier::kSlow;
     const auto why = sidecar::ejection_reason(sidecar::OutlierFacts::of(found, server.outlier(), server.traffic()));
     std::snprintf(text, sizeof text, "%.*s", static_cast<int>(why.size()), why.view().data());
-  } else if (server.outlier().is_stalled() && server.traffic().waiting_since() != kNever) {
-    gravity = admin::kError;
+  } else if (is_stalled(server)) {
     traffic.unanswered = traffic.unanswered.value_or(0) + server.traffic().unanswered();
     std::snprintf(text, sizeof text, "it accepts requests and completes none: %u unanswered in %u s",
                   server.traffic().unanswered(), whole_seconds(now - server.traffic().waiting_since()));
   } else {
-    if (recent.errors > recent.retries) gravity = admin::kError;
     std::snprintf(text, sizeof text, "it fails requests: %u errors and %u retries among its last %u", recent.errors,
                   recent.retries, recent.requests);
   }
   if (severity == admin::kError) return;
-  severity = gravity;
+  severity = is_error ? admin::kError : admin::kWarning;
   reason = text;
 }
 

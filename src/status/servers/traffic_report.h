@@ -25,5 +25,7 @@ struct TrafficReport {
 
 /// Returns true if the server is in rotation, and either fails many of its requests or completes none.
 [[nodiscard]] bool is_failing(Instant now, const sidecar::Server& server);
+/// Is like is_failing(), but returns false if retries hide most of the failures from clients.
+[[nodiscard]] bool fails_clients(Instant now, const sidecar::Server& server);
 
 }  // namespace shoal::status

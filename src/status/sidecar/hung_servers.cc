@@ -1,9 +1,6 @@
 #include "status/sidecar/hung_servers.h"
 
 #include <algorithm>
-#include <map>
-#include <set>
-#include <string>
 
 namespace shoal::status {
 namespace {
@@ -61,27 +58,17 @@ void HungServers::on_probed(Instant now, const Endpoint& place, Outcome outcome)
 }
 
 bool HungServers::is_hung(const sidecar::ServerView& server) const {
-  if (!server.observed.in_rotation() || server.row->traffic().mute_since() == kNever) return false;
-  const Suspect* const suspect = suspect_at(suspects_, server.place);
+  return server.observed.in_rotation() && server.row->traffic().mute_since() != kNever && is_hung_at(server.place);
+}
+
+bool HungServers::is_hung_at(const Endpoint& place) const {
+  const Suspect* const suspect = suspect_at(suspects_, place);
   return suspect != nullptr && suspect->is_hung;
 }
 
-void HungServers::find_trouble(const sidecar::Core& core, std::vector<admin::Finding>& out) const {
-  std::map<std::string, std::set<std::string_view>> backends;
-  core.each_server([&](const sidecar::ServerView& server) {
-    if (is_hung(server)) backends[std::string(server.pool)].insert(server.node.empty() ? server.server : server.node);
-  });
-  for (const auto& [backend, names] : backends) {
-    std::string seen = std::string(*names.begin());
-    seen += names.size() == 1 ? " hangs" : " and " + std::to_string(names.size() - 1) + " more of its servers hang";
-    admin::Finding& finding = out.emplace_back(
-        admin::Finding{"the backend " + backend, seen + ", and neither clients nor shoal's own request get a response",
-                       "clients wait until they give up",
-                       "check the workers and what they wait for, such as a database; `shoal renew --backend " +
-                           backend + "` replaces them",
-                       admin::kError, backend});
-    finding.is_about_phrase = true;
-  }
+std::size_t HungServers::count() const {
+  const auto is_hung = [](const Suspect& one) { return one.is_hung; };
+  return static_cast<std::size_t>(std::count_if(suspects_.begin(), suspects_.end(), is_hung));
 }
 
 }  // namespace shoal::status

@@ -5,12 +5,12 @@
 // server counts as hung only if it also leaves a request of shoal's own unanswered.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 #include <vector>
 
-#include "admin/findings.h"
 #include "base/endpoint.h"
 #include "base/time.h"
 #include "sidecar/core.h"
@@ -34,7 +34,8 @@ class HungServers {
 
   [[nodiscard]] bool has_suspects() const { return !suspects_.empty(); }
   [[nodiscard]] bool is_hung(const sidecar::ServerView& server) const;
-  void find_trouble(const sidecar::Core& core, std::vector<admin::Finding>& out) const;
+  [[nodiscard]] bool is_hung_at(const Endpoint& place) const;
+  [[nodiscard]] std::size_t count() const;
 
  private:
   struct Suspect {

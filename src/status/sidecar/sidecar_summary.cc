@@ -1,5 +1,6 @@
 #include "status/sidecar/sidecar_summary.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -86,6 +87,14 @@ void fill_rules(const sidecar::Core& core, admin::SidecarStatus& out) {
     }
     out.rules.push_back({std::string(rule.backend.view()), share::to_text(rule.rule)});
   }
+}
+
+void fill_services(admin::Services all, admin::SidecarStatus& out) {
+  const std::size_t shown = std::min(all.services.size(), admin::kRowsMax);
+  out.summary = std::move(all.summary);
+  out.services_left_out = static_cast<std::uint32_t>(all.services.size() - shown);
+  out.services = std::move(all.services);
+  out.services.resize(shown);
 }
 
 void fill_proxies(const sidecar::Core& core, const ProxyFactsList& proxies, admin::SidecarStatus& out) {

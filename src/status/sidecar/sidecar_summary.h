@@ -21,6 +21,7 @@ void fill_backends(const sidecar::Core& core, const KeyLookup& key_of, admin::Si
 /// Lists the traffic-splitting rules. The caller must set each rule's `is_from_settings`, because `core` does not know
 /// whether a rule came from the settings or from a command.
 void fill_rules(const sidecar::Core& core, admin::SidecarStatus& out);
+void fill_services(admin::Services all, admin::SidecarStatus& out);
 /// Lists the HAProxies and two kinds of servers in them: failing servers that stay in rotation because too few would
 /// remain (haproxy.removal_floor), and unmanaged servers that have a task's address.
 void fill_proxies(const sidecar::Core& core, const ProxyFactsList& proxies, admin::SidecarStatus& out);

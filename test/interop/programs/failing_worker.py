@@ -7,6 +7,7 @@ FILE is read for each request, and contains one of these values:
     N       Respond to N percent of the requests with a 500.
     hang    Do not respond until FILE changes.
     reset   Reset the connection.
+    cut     Close the connection in the middle of the response.
 Regardless of N, `/broken` gets a 500, and `/slow` gets a 200 after three seconds."""
 import http.server
 import random
@@ -38,6 +39,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             self.rfile.close()
             self.connection.close()
+            self.close_connection = True
+            return
+        if now == "cut":
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\nab")
+            time.sleep(0.1)
             self.close_connection = True
             return
         if self.path == "/slow":

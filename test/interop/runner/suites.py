@@ -16,7 +16,7 @@ SUBJECTS = {
     # These use the same setup as "main", but are slow, or need large packages or the binaries of earlier releases.
     "extra": """acme acme_challenges acme_recovery alerts background chaos cut ecs ecs_ipv6 examples first_https floor
         gvisor launchers look many_services mixed_cluster packaging page pairs passed_socket reference route_limits
-        services sidecar_killed switch twin_whole_file worker_environment zoo""",
+        services sidecar_killed switch twin_whole_file verdicts worker_environment zoo""",
     # These run with the HAProxy, serf and etcd of Debian sid, because newer versions have more features to test, and
     # none of these tests is about a quirk of an old version.
     "newest": """acme_advice acme_limits address_reuse config_advice config_reading cookies eject etcd_auth

@@ -95,4 +95,20 @@ TEST_CASE("Findings leave their host without the sidecar's settings and without 
   CHECK_FALSE(findings[1].setup.has_value());
 }
 
+TEST_CASE("A service that is down at only some sidecars is degraded, and a silent sidecar is named") {
+  const auto judging = [](std::string name, std::vector<Service> services) {
+    SidecarReport report{std::move(name)};
+    report.services = std::move(services);
+    return report;
+  };
+  const Service api{"api", Verdict::kDown, "it has no task"}, shop{"shop", Verdict::kDown, "it has no task"};
+  const Services merged =
+      merge_services({{judging("east", {api, {"blog"}, {"shop"}}), judging("west", {api, shop}), {"north", "silent"}}});
+  CHECK(merged.summary == "1 of 3 services down, 1 degraded");
+  REQUIRE(merged.services.size() == 3);
+  CHECK(merged.services[0].reason == "it has no task");
+  CHECK(merged.services[1].reason == "at west it is down: it has no task");
+  CHECK(merged.unasked == std::vector<std::string>{"north"});
+}
+
 }  // namespace shoal::admin::sidecar_report_test

@@ -10,6 +10,7 @@
 #include "cli/client/member_views.h"
 #include "cli/control_text.h"
 #include "cli/show/control_answer.h"
+#include "cli/show/merged_servers.h"
 #include "cli/show/status_text.h"
 
 namespace shoal::cli::control_answer_test {
@@ -165,10 +166,36 @@ TEST_CASE("members must match every filter") {
 
 TEST_CASE("servers are sorted by backend, and chosen by pattern and tags") {
   const std::vector all = {serving("a", "web"), serving("b", "api", "v2")};
-  const ControlReply reply{200, to_json(all)};
-  CHECK(tell_servers(reply, {}, "serving", {}).out == servers_text({all[1], all[0]}));
-  CHECK(tell_servers(reply, {}, "w*", {}).out == servers_text({all[0]}));
-  CHECK(tell_servers(reply, {}, "", {"version=v2"}).out == servers_text({all[1]}));
+  CHECK(tell_servers(all, {}, {}, "serving", {}).out == servers_text({all[1], all[0]}));
+  CHECK(tell_servers(all, {}, {}, "w*", {}).out == servers_text({all[0]}));
+  CHECK(tell_servers(all, {}, {}, "", {"version=v2"}).out == servers_text({all[1]}));
+}
+
+TEST_CASE("A service without servers is listed with its verdict, unless the filter leaves it out") {
+  const std::vector all = {serving("a", "web")};
+  const std::vector<admin::Service> services = {{"shop", admin::Verdict::kDown, "it has no task", "", 3000}, {"web"}};
+  const std::string table = "\nSERVICE  VERDICT  FOR  WHY\nshop     down     3s   it has no task\n";
+  CHECK(tell_servers(all, services, {}, "", {}).out == servers_text(all) + table);
+  CHECK(tell_servers(all, services, {}, "sh*", {}).out == servers_text({}) + table);
+  CHECK(tell_servers(all, services, {}, "web", {}).out == servers_text(all));
+}
+
+TEST_CASE("The lists of several sidecars add up to one row for each server") {
+  admin::Server quiet = serving("a", "web");
+  quiet.proxies = quiet.proxies_in_rotation = 1;
+  quiet.traffic = admin::Traffic{10000, 100, 0, 0, 5, {}, {}};
+  admin::Server failing = quiet;
+  failing.traffic = admin::Traffic{20000, 100, 100, 0, 9, {}, {}};
+  failing.reason = "it fails requests";
+  const std::vector<admin::Server> merged =
+      merged_servers({{"east", "", "", 0, {quiet}}, {"west", "", "", 0, {failing}}});
+  REQUIRE(merged.size() == 1);
+  CHECK(merged[0].proxies_in_rotation == 2);
+  CHECK(merged[0].reason == "at west: it fails requests");
+  const TrafficText traffic = traffic_text(merged[0].traffic);
+  CHECK(traffic.rate == "15.0");
+  CHECK(traffic.errors == "50.0%");
+  CHECK(traffic.response == "9ms");
 }
 
 }  // namespace shoal::cli::control_answer_test

@@ -9,7 +9,7 @@ unit_sidecar_sources = files('admission_test.cc', 'adoption_test.cc', 'backend_c
   'last_pool_test.cc', 'load_check_test.cc', 'old_processes_test.cc', 'plan_schedule_test.cc', 'queries_test.cc', 'reconciler_test.cc',
   'registry_test.cc', 'rotation_test.cc', 'request_counter_test.cc', 'candidates_test.cc', 'server_retry_test.cc',
   'ring_positions_test.cc', 'core_ownership_test.cc', 'ejector_test.cc', 'outliers_test.cc', 'traffic_test.cc',
-  'ledger_test.cc', 'load_test.cc', 'process_variables_test.cc', 'queue_drains_test.cc',
+  'error_spell_test.cc', 'ledger_test.cc', 'load_test.cc', 'process_variables_test.cc', 'queue_drains_test.cc',
   'shared_failure_test.cc',
   'server_status_test.cc', 'sidecar_test.cc', 'slot_allocator_test.cc', 'silent_hosts_test.cc', 'slots_test.cc', 'step_commands_test.cc',
   'core_shares_test.cc', 'stop_test.cc', 'table_reader_test.cc', 'task_record_test.cc', 'waiting_queries_test.cc',

@@ -13,6 +13,7 @@ unit_status_sources = files(
   'sidecar_log_test.cc',
   'start_gate_test.cc',
   'task_report_test.cc',
+  'verdict_test.cc',
   'worker_advice_test.cc',
 )
 test('unit-status', executable('unit-status', unit_status_sources, link_with: doctest_main,

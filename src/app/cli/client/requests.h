@@ -46,6 +46,9 @@ inline constexpr Request kShare{"/v1/share", 6s};
 inline constexpr Request kReports{.path = "/v1/reports", .retries_busy = true};
 inline constexpr Request kMaintenance{.path = "/v1/maintenance", .retries_busy = true};
 
+// A task relays this to all sidecars.
+inline constexpr Request kServices{"/v1/services"};
+
 inline constexpr Request kRoutes{"/v1/routes", 5s};
 inline constexpr Request kRouteRemoval{"/v1/routes/remove", 5s};
 inline constexpr Request kRouteLookup{"/v1/routes/lookup", 5s};

@@ -59,18 +59,22 @@ tests:
         eval_time: 8m
         exp_samples: [{labels: '{alertname="ShoalShareErrors",tag="v=2"}', value: 1}]
 
-  - name: a route that is down is one alert, and a short gap or a maintenance is none
+  - name: a service that is down is one alert, many short outages are a warning, and one or a maintenance is none
     interval: 15s
     input_series:
-      - {series: 'shoal_routes_down{instance="a",backend="dead"}', values: 2x40}
-      - {series: 'shoal_servers{instance="a",socket="s",backend="dead",state="serving"}', values: 0x40}
-      - {series: 'shoal_routes_down{instance="a",backend="restarts"}', values: 0x10 1 0x29}
-      - {series: 'shoal_routes_down{instance="a",backend="maintained"}', values: 0x40}
-      - {series: 'shoal_servers{instance="a",socket="s",backend="maintained",state="serving"}', values: 0x40}
+      - {series: 'shoal_service_verdict{instance="a",backend="dead",verdict="down"}', values: 1x40}
+      - {series: 'shoal_service_verdict{instance="a",backend="restarts",verdict="down"}', values: _x10 1 stale}
+      - {series: 'shoal_service_verdict{instance="a",backend="maintained",verdict="maintenance"}', values: 1x40}
+      - series: 'shoal_service_verdict{instance="a",backend="flaps",verdict="down"}'
+        values: 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale
+      - series: 'shoal_service_verdict{instance="a",backend="flaps",verdict="degraded"}'
+        values: _ 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale
     promql_expr_test:
       - expr: count by (alertname, backend) (count_over_time(ALERTS{alertstate="firing"}[10m]))
         eval_time: 10m
-        exp_samples: [{labels: '{alertname="ShoalRoutesDown",backend="dead"}', value: 1}]
+        exp_samples:
+          - {labels: '{alertname="ShoalServiceDown",backend="dead"}', value: 1}
+          - {labels: '{alertname="ShoalServiceDegraded",backend="flaps"}', value: 1}
 
   # promtool's clock starts at 0. The timestamp 432600 is five days after the evaluation at 10 minutes.
   - name: five days left are fine for a six-day certificate, and too few for one of 90 days

@@ -45,17 +45,17 @@ def test_an_alert_fires_for_as_long_as_the_only_worker_of_a_route_is_dead(scene)
     os.kill(shop.worker.pid, signal.SIGKILL)
     wait_until(lambda: proxy.routes()["shop.test"]["state"] != "active", 30, "the proxy to notice the crash")
     check(proxy.client.who("shop.test") == 503, "the route is served")
-    alert = prometheus.wait_firing("ShoalRoutesDown", 90, backend="shop", severity="critical")
-    check(alert["summary"] == "1 routes of shop cannot serve at proxy", alert)
+    alert = prometheus.wait_firing("ShoalServiceDown", 90, backend="shop", severity="critical")
+    check(alert["summary"] == "shop is down at proxy", alert)
 
     shop.kill()
     wait_until(lambda: not proxy.server_row(shop), 90, "the proxy to forget the server", every=0.5)
     serving_task(scene, proxy, "wiki-1", "wiki.test", backend="wiki")  # This reloads HAProxy.
-    prometheus.hold_firing("ShoalRoutesDown", 5, backend="shop")
+    prometheus.hold_firing("ShoalServiceDown", 5, backend="shop")
     check(all(one.get("backend") == "shop" for one in prometheus.firing()) and not prometheus.firing(
-        "ShoalBackendEmpty"), f"one fault has raised {prometheus.firing()}")
+        "ShoalServiceDegraded"), f"one fault has raised {prometheus.firing()}")
     serving_task(scene, proxy, "shop-2", "shop.test", backend="shop")
-    prometheus.wait_ended("ShoalRoutesDown")
+    prometheus.wait_ended("ShoalServiceDown")
 
 
 @test(seconds=300)
@@ -76,20 +76,20 @@ def test_alerts_tell_a_route_that_is_down_from_one_that_is_closed_on_purpose(sce
     ask("shop.test", 8)
 
     proxy.command("ready", "--backend", "shop")
-    prometheus.wait_firing("ShoalRoutesDown", backend="shop")
+    prometheus.wait_firing("ShoalServiceDown", backend="shop")
     wait_until(lambda: proxy.client.who("shop.test") == 503 and prometheus.firing("ShoalBackendErrors", backend="shop"),
                60, "the proxy's own 503 to raise an alert")
     wait_until(lambda: proxy.client.who("staff.test") == 503 and prometheus.firing("ShoalBackendErrors",
                                                                                    backend="staff"),
                60, "the dead authentication server to raise an alert")
-    prometheus.wait_firing("ShoalRoutesDown", backend="staff")
+    prometheus.wait_firing("ShoalServiceDown", backend="staff")
 
     proxy.kill()
     prometheus.wait_firing("ShoalSidecarAway", instance="proxy")
     prometheus.hold_firing("ShoalSidecarAway", 10)  # This outlasts the range in which the rule finds the role.
     proxy.start()
     prometheus.wait_ended("ShoalSidecarAway")
-    prometheus.wait_firing("ShoalRoutesDown", backend="shop")
+    prometheus.wait_firing("ShoalServiceDown", backend="shop")
 
 
 @test(seconds=300)
@@ -103,11 +103,11 @@ def test_an_alert_fires_for_a_held_route_if_its_task_is_unready_but_not_if_only_
     write_status(scene, 503)
     for route in ("ill.test", "silent.test"):
         proxy.wait_state(route, "held", 90)
-    prometheus.wait_firing("ShoalRoutesDown", backend="ill")
-    prometheus.hold_quiet(alertname="ShoalRoutesDown", backend="silent")
+    prometheus.wait_firing("ShoalServiceDown", backend="ill")
+    prometheus.hold_quiet(alertname="ShoalServiceDown", backend="silent")
     check(proxy.client.who("silent.test") == "silent-1", "the held route does not serve")
     write_status(scene, 200)
-    prometheus.wait_ended("ShoalRoutesDown")
+    prometheus.wait_ended("ShoalServiceDown")
 
 
 @test(seconds=300)
@@ -133,13 +133,13 @@ def test_an_alert_fires_for_a_hung_worker_but_not_for_long_polls_websockets_or_q
             prometheus.hold_quiet(2)
             for connection in impatient:
                 connection.close()
-        prometheus.wait_firing("ShoalServersHung", backend="shop", severity="critical")
-        prometheus.hold_firing("ShoalServersHung", 8, backend="shop")
-        check({one["backend"] for one in prometheus.firing("ShoalServersHung")} == {"shop"}, prometheus.firing())
-        _, others = doctor.wait_for(proxy, "backend shop shop-1 hangs")
+        prometheus.wait_firing("ShoalServiceDown", backend="shop", severity="critical")
+        prometheus.hold_firing("ShoalServiceDown", 8, backend="shop")
+        check({one["backend"] for one in prometheus.firing("ShoalServiceDown")} == {"shop"}, prometheus.firing())
+        _, others = doctor.wait_for(proxy, "service shop it is down: shop-1 hangs")
         check(not [one for one in others if "hang" in one["seen"]], others)
         hang.unlink()
-        prometheus.wait_ended("ShoalServersHung", 30)
+        prometheus.wait_ended("ShoalServiceDown", 30)
 
 
 @test(seconds=300)
@@ -148,10 +148,10 @@ def test_the_alerts_about_a_service_end_when_its_route_is_removed(scene):
     task = serving_task(scene, proxy, "shop-1", "shop.test", backend="shop")
     prometheus = Prometheus(scene, proxy)
     check(task.stop() == 0, "the task's exit code")
-    prometheus.wait_firing("ShoalRoutesDown", backend="shop")
+    prometheus.wait_firing("ShoalServiceDown", backend="shop")
     wait_until(lambda: not proxy.server_row(task), 60, "the proxy to forget the server", every=0.5)
     proxy.remove("shop.test")
-    prometheus.wait_ended("ShoalRoutesDown")
+    prometheus.wait_ended("ShoalServiceDown")
     prometheus.hold_quiet()
 
 
@@ -169,12 +169,12 @@ def test_alerts_fire_for_an_empty_backend_and_for_a_lost_haproxy(scene):
     for name in ("shop", "mixed"):
         check(tasks[name].stop() == 0, f"the exit code of {name}")
         haproxy.wait_deleted(name, 60, pool=name)
-    prometheus.wait_ended("ShoalBackendEmpty", backend="mixed")
-    prometheus.wait_firing("ShoalBackendEmpty", backend="shop")
-    prometheus.hold_firing("ShoalBackendEmpty", 8, backend="shop")
+    prometheus.wait_ended("ShoalServiceDown", backend="mixed")
+    prometheus.wait_firing("ShoalServiceDown", backend="shop")
+    prometheus.hold_firing("ShoalServiceDown", 8, backend="shop")
     check(len(prometheus.firing()) == 1, f"a stopped task or another backend has an alert: {prometheus.firing()}")
     tasks["shop"].start()
-    prometheus.wait_ended("ShoalBackendEmpty")
+    prometheus.wait_ended("ShoalServiceDown")
 
     haproxy.kill()
     prometheus.wait_firing("ShoalHAProxyAway")
@@ -187,11 +187,11 @@ def test_alerts_fire_for_an_empty_backend_and_for_a_lost_haproxy(scene):
     check(tasks[POOL].stop() == 0, "the task's exit code")
     haproxy.wait_deleted(POOL, 60)
     sidecar.kill()
-    prometheus.wait_ended("ShoalBackendEmpty")
+    prometheus.wait_ended("ShoalServiceDown")
     sidecar.start()
     wait_until(lambda: http(haproxy.http_port, "/", timeout=30)[0] == 503 and prometheus.firing("ShoalBackendErrors"),
                60, "the 503 of HAProxy to raise an alert")
-    prometheus.wait_firing("ShoalBackendEmpty", backend=POOL)
+    prometheus.wait_firing("ShoalServiceDown", backend=POOL)
 
 
 @test(seconds=300)
@@ -227,11 +227,11 @@ def test_alerts_fire_for_servers_that_fail_requests(scene):
         cluster.set(100, "t2")
         prometheus.wait_firing("ShoalServersEjected", 90, backend=POOL)
         cluster.set(50, "t1", "t2", "t3")  # No server is worse than its peers, so these stay in rotation.
-        prometheus.wait_firing("ShoalServersFailing", backend=POOL)
+        prometheus.wait_firing("ShoalServiceDegraded", backend=POOL)
         prometheus.wait_firing("ShoalBackendErrors", backend=POOL)
         cluster.set(0, "t1", "t2", "t3")
         prometheus.wait_ended("ShoalBackendErrors")
-        prometheus.wait_ended("ShoalServersFailing")
+        prometheus.wait_ended("ShoalServiceDegraded")
 
 
 @test(seconds=300)

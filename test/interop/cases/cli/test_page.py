@@ -111,7 +111,7 @@ def test_the_page_shows_each_servers_errors_with_a_plot(scene):
         wait_until(lambda: len(browser.look(labels)) == 4 and browser.look(ROWS)[0][0] == "t2", 40, "four plots",
                    every=0.5)
         rows, plots = browser.look(ROWS), browser.look(labels)
-        wait_shown(browser, POOL, "fails requests", "serving with faults", "% errors")
+        wait_shown(browser, POOL, "fails requests", "degraded", "% errors")
         if PICTURES:
             browser.picture(os.path.join(PICTURES, "page-traffic.png"))
     check([row[6] for row in rows] == ["100 %", "0 %", "0 %", "0 %"], f"{rows}")
@@ -135,7 +135,7 @@ def test_the_page_shows_each_sides_share_and_errors(scene):
     wait_until(lambda: browser.look(sides) == [[f"version={odd}", "0 %", "0 %", "", "0", "", "1 of 1"],
                                                ["all others", "100 %", "100 %", "", "0", "", "1 of 1"]], 30, "standby")
     wait_until(lambda: states(browser) == {"old": "serving", "new": "standby"}, 15, "the tasks")
-    wait_shown(browser, POOL, "version=v1 (1 of 1 serving)", f"version={odd} (0 of 1 serving)")
+    wait_shown(browser, POOL, "version=v1 (1 of 1 in rotation)", f"version={odd} (0 of 1 in rotation)")
     check(browser.look("document.querySelectorAll('.tasks td.good').length") == 2, "standby does not look healthy")
 
     release.set_rules(f"{POOL} version={odd} 25% version=v3 5%")
@@ -152,7 +152,7 @@ def test_the_page_shows_each_sides_share_and_errors(scene):
     release.set_rules()
     wait_until(lambda: browser.look("!document.querySelector('.shares')"), 15, "no rule, no table")
     browser.open(f"http://127.0.0.1:{release.task_port}/")
-    wait_shown(browser, POOL, "This task offers it at 127.0.0.1:", "2 of 2 serving")
+    wait_shown(browser, POOL, "This task offers it at 127.0.0.1:", "2 of 2 in rotation")
     check(browser.errors() == [], f"errors: {browser.errors()}")
 
 
@@ -167,7 +167,7 @@ def test_the_page_shows_a_proxys_routes_with_those_in_trouble_first(scene):
     pathlib.Path(proxy.certificates, "app.pem").write_text("".join(authority.issue("app.example.com")), "ascii")
     serving_task(scene, proxy, "web", "app.example.com")
     serving_task(scene, proxy, "api", "app.example.com/api", strip_prefix=True)
-    wait_shown(browser, "app.example.com", "certificate untrusted", "untrusted: ")
+    wait_shown(browser, "app.example.com", "degraded", "untrusted: ")
     proxy.change({"proxy": {"routes": ["www.example.com legacy"], "roots_file": authority.ca_file}})
     expiry_ms = wait_until(lambda: proxy.routes()["app.example.com"].get("certificate_expires_ms"), 15, "a certificate")
     until = time.strftime("until %F %R UTC", time.gmtime(expiry_ms / 1000))
@@ -179,7 +179,7 @@ def test_the_page_shows_a_proxys_routes_with_those_in_trouble_first(scene):
     check_readable(browser, "page-routes", "Routes of app.example.com", 1)
 
     browser.look(f"Date.now = () => {expiry_ms}; 0")
-    wait_until(lambda: browser.look(routes)[0][2] == until.replace("until", "expired"), 15, "the expiry", every=0.2)
+    wait_until(lambda: browser.look(routes)[-1][2] == until.replace("until", "expired"), 15, "the expiry", every=0.2)
     proxy.change({"proxy": {"routes": [f"h{number}.example.com legacy" for number in range(150)]}})
     wait_shown(browser, "legacy", "first 100 of 150")
     check(len(browser.look(routes)) == 102, "a long table is not cut")
@@ -187,9 +187,9 @@ def test_the_page_shows_a_proxys_routes_with_those_in_trouble_first(scene):
     proxy.change({"proxy": {"routes": [f"h{number}.example.com service-{number}" for number in range(100)]}})
     wait_until(lambda: len(services(browser)) == 102 and "legacy" not in services(browser), 30, "all", every=0.3)
     check("h99.example.com" not in services(browser)["service-99"], "all of a hundred services are open")
-    browser.look("window.last = [...document.querySelectorAll('summary')].at(-1); last.focus(); last.click()")
+    browser.look("window.last = [...document.querySelectorAll('summary')].at(-3); last.focus(); last.click()")
     proxy.command("maint", "web", "--yes")
-    wait_shown(browser, "app.example.com", "unavailable", "0 of 1 serving", "shoal ready web")
+    wait_shown(browser, "app.example.com", "in maintenance", "0 of 1 in rotation")
     check("h99.example.com" in services(browser)["service-99"] and browser.look("document.activeElement === last"),
           "an update has closed a service, or taken its focus")
     check_readable(browser, "page-many", "Routes of service-99", 1)
@@ -216,7 +216,7 @@ def test_the_page_does_not_let_a_redirect_hide_a_dead_service(scene):
     browser = browser_at(scene, proxy.metrics_port)
     wait_shown(browser, "app.example.com", "serving", "www.example.com")
     task.stop()
-    wait_until(lambda: browser.look("document.querySelector('.service summary .bad')?.textContent") == "no task", 30,
+    wait_until(lambda: browser.look("document.querySelector('.service summary .bad')?.textContent") == "down", 30,
                "the service to be headed as dead", every=0.3)
 
 
@@ -330,7 +330,7 @@ def test_the_page_shows_the_errors_of_a_service_without_tasks(scene):
     check(task.stop() == 0, "the task's exit code")
     wait_until(lambda: not proxy.server_row(task), 60, "the proxy to forget the server", every=0.2)
     browser = browser_at(scene, proxy.metrics_port)
-    wait_shown(browser, "shop", "no task")
+    wait_shown(browser, "shop", "down", "no task")
     check(proxy.client.who("shop.test") == 503, "the route is served")
     wait_shown(browser, "shop", "no task", "100 % errors")
     check(list(services(browser)) == ["shop"] and browser.errors() == [], f"errors: {browser.errors()}")

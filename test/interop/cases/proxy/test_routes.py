@@ -65,7 +65,7 @@ def test_a_route_outlives_its_last_task_and_never_falls_to_another(scene):
     for name in ("stopped", "killed"):
         proxy.wait_state(f"{APP}/{name}", "empty")
     proxy.client.expect({f"{APP}/stopped": 503, f"{APP}/killed/x": 503, f"{APP}/x": "web", "other.test": "default"})
-    doctor.wait_for(proxy, "the route has no task, nor have 1 more.*--remove")
+    doctor.wait_for(proxy, "it is down: it has no task.*--remove")
     check(sample(proxy.metrics(), "shoal_routes", state="empty") == 2, "the metric of empty routes")
     proxy.remove(f"{APP}/stopped")
     proxy.client.expect({f"{APP}/stopped": "web"})

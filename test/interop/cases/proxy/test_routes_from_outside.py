@@ -58,7 +58,7 @@ def check_two_proxies(scene, source):
     outside.run("routes", "other.test", code=1, says=["no route matches"])
     empty = [finding["node"] for finding in outside.findings(1) if finding["about"] == OLD]
     check(empty == ["first", "second"], f"the empty route is reported by {empty}")
-    outside.run("doctor", code=1, says=["the route has no task", "from    first", "from    second", "2 of 2"])
+    outside.run("doctor", code=1, says=["it has no task", "from    first", "from    second", "2 of 2"])
 
     for route, refusal in ((APP, "claimed by 1 of"), (PINNED, "is in proxy.routes"), ("no.test", "does not exist")):
         outside.run("routes", "--remove", route, code=1, says=[refusal])

@@ -60,7 +60,7 @@ def test_an_operators_token_runs_each_command_from_a_host_without_shoal(scene):
         check([len(task.worker.lines("start")) for task in tasks] == [2, 2], "the workers are not renewed")
 
         retire(scene, proxy, OLD, "old")
-        pipeline.run("doctor", 1, [OLD, "the route has no task"])
+        pipeline.run("doctor", 1, [OLD, "it has no task"])
         pipeline.run(f"routes --remove {OLD}")
         proxy.client.expect({OLD: 404})
         pipeline.run("routes", says=[APP])

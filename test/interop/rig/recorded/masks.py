@@ -8,11 +8,11 @@ EVENT_TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z"
 STEADY_EVENTS = "(?:control socket listens|sidecar started|task started|member joined|backend found in etcd)"
 JSON_FIELDS = r'(?:[^"{}]|"(?:[^"\\]|\\.)*")*'
 VARYING_NUMBERS = """age_ms answered_ms commands compared_ms counting_id elapsed_ms highest next pid reconnects
-    replacements up_ms uptime_ms""".split()
+    replacements since_ms up_ms uptime_ms""".split()
 VARYING_METRICS = r"""process_\w+ \w+_seconds_(?:bucket|sum|count) \w+_timestamp_seconds shoal_accept_queue_highest
     shoal_proxy_memory_\w+
     shoal_gossip_(?:health_score|\w+_total) shoal_haproxy_(?:commands|reconnects|restarts_observed)_total""".split()
-VARYING_COLUMNS = {"ANSWERED": f"{AGE} ago", "HAPROXY": r"\d\S+", "PID": r"\d+", "RECONCILED": AGE,
+VARYING_COLUMNS = {"ANSWERED": f"{AGE} ago", "FOR": AGE, "HAPROXY": r"\d\S+", "PID": r"\d+", "RECONCILED": AGE,
                    "RTT": r"-|[\d.]+ms", "SENT": r"\d+"}
 
 # Each row is (pattern that selects questions, pattern to find in their output, replacement).
@@ -28,6 +28,7 @@ MASKS = [
     ("events|explain", EVENT_TIME, "<time>"),
     ("status", r"(process +|, peak )\d+", r"\1<n>"),
     ("status", f", up {AGE}", ", up <age>"),
+    ("explain|doctor", rf"(has been [a-z ]+ for |^  since   ){AGE}", r"\1<age>"),
     ("members", r'"rtt_us":[1-9]\d*,', ""),  # This field appears only after the member has been probed.
     ("members", r"(,rules=.)\S+", r"\1<digest>"),
     ("metrics", rf"^((?:{'|'.join(VARYING_METRICS)})(?:{{.*}})?) \S+$", r"\1 <n>"),
