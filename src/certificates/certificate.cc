@@ -45,6 +45,7 @@ Result<Bundle> read_bundle(const std::vector<std::string>& files) {
     return Error{0, "has a certificate that names no host; get one with the host as an alternative name"};
   }
   Bundle out{leaf.certificate, {}};
+  out.certificate.is_self_signed = leaf.is_self_signed();
   write_block(*key, out.pem);
   for (const ChainLink& link : chain.links) out.pem += link.pem;
   return out;

@@ -18,6 +18,7 @@ struct Certificate {
   std::int64_t not_before_ms = 0;  // Times are in milliseconds since the Unix epoch.
   std::int64_t not_after_ms = 0;
   bool is_rsa = false;
+  bool is_self_signed = false;
 
   [[nodiscard]] bool is_valid_at(std::int64_t now_ms) const { return not_before_ms <= now_ms && now_ms < not_after_ms; }
   /// Returns when renewal is due, which is when a third of the certificate's lifetime remains, or half of it if the

@@ -21,11 +21,19 @@ constexpr std::size_t kUploadSizeMax = 60'000;
 
 bool names_address(std::string_view name) { return IpAddress::parse(name).has_value(); }
 
+/// A self-signed certificate is often a placeholder with a long life, so any other valid one is better.
+enum class Worth : std::uint8_t { kInvalid, kSelfSigned, kIssued };
+
+Worth worth_of(const Certificate& certificate, std::int64_t now_ms) {
+  if (!certificate.is_valid_at(now_ms)) return Worth::kInvalid;
+  return certificate.is_self_signed ? Worth::kSelfSigned : Worth::kIssued;
+}
+
 /// Returns the path of the best certificate for the IP address `wanted`, or for any address if `wanted` is empty. The
 /// addresses count before the expiry, so that renewals do not make two certificates take turns.
 std::string file_for_address(const CertificateList::ByFile& bundles, std::int64_t now_ms, std::string_view wanted) {
   std::string best;
-  std::tuple<bool, std::size_t, std::string, std::int64_t> best_rank;
+  std::tuple<Worth, std::size_t, std::string, std::int64_t> best_rank;
   for (const auto& [file, bundle] : bundles) {
     const Certificate& certificate = bundle.certificate;
     std::set<std::string_view> addresses;
@@ -35,7 +43,7 @@ std::string file_for_address(const CertificateList::ByFile& bundles, std::int64_
     if (wanted.empty() ? addresses.empty() : !addresses.contains(wanted)) continue;
     std::string joined;
     for (const std::string_view address : addresses) joined.append(address) += ' ';
-    const std::tuple rank(certificate.is_valid_at(now_ms), addresses.size(), joined, certificate.not_after_ms);
+    const std::tuple rank(worth_of(certificate, now_ms), addresses.size(), joined, certificate.not_after_ms);
     if (rank <= best_rank) continue;
     best_rank = rank;
     best = file;
@@ -92,10 +100,10 @@ void add_upload(std::vector<std::string>& out, const std::string& file, const st
 
 CertificateList::CertificateList(const ByFile& bundles, std::int64_t now_ms, std::string_view default_name) {
   const auto rank = [now_ms](const ByFile::value_type* file) {
-    return std::pair(file->second.certificate.is_valid_at(now_ms), file->second.certificate.not_after_ms);
+    return std::pair(worth_of(file->second.certificate, now_ms), file->second.certificate.not_after_ms);
   };
   std::map<std::pair<std::string, bool>, const ByFile::value_type*> best;  // The key is (host name, is_rsa).
-  std::set<std::string> covered;
+  std::map<std::string, Worth> best_worth;
   for (const auto& file : bundles) {
     const Certificate& certificate = file.second.certificate;
     for (const std::int64_t moment : {certificate.not_before_ms, certificate.not_after_ms}) {
@@ -105,12 +113,12 @@ CertificateList::CertificateList(const ByFile& bundles, std::int64_t now_ms, std
       if (names_address(name)) continue;
       const auto*& chosen = best[{name, certificate.is_rsa}];
       if (chosen == nullptr || rank(&file) > rank(chosen)) chosen = &file;
-      if (certificate.is_valid_at(now_ms)) covered.insert(name);
+      best_worth[name] = std::max(best_worth[name], rank(&file).first);
     }
   }
   for (const auto& [key, file] : best) {
     const std::string& name = key.first;
-    if (!rank(file).first && (covered.contains(name) || covered.contains(route::wildcard_of(name)))) continue;
+    if (rank(file).first < std::max(best_worth[name], best_worth[route::wildcard_of(name)])) continue;
     const auto [entry, is_new] = entries_.try_emplace(file->first);
     if (is_new) entry->second.bundle = file->second;
     std::vector<std::string>& lines = entry->second.lines;

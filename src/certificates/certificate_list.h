@@ -27,7 +27,8 @@ class CertificateList {
 
   CertificateList() = default;
   /// Chooses, for each host name and key type (RSA or not), the valid certificate that expires last. An expired or not
-  /// yet valid certificate is used only for names that no valid certificate covers.
+  /// yet valid certificate is used only for names that no valid certificate covers, and a self-signed one only for
+  /// names that no authority's valid certificate covers.
   ///
   /// The default certificate is the one that serves `default_name`, which is a host name, a wildcard or an IP address.
   /// If that is empty, it is the certificate with the most IP addresses, if any has one.

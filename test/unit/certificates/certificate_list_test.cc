@@ -103,6 +103,14 @@ TEST_CASE("A name gets the valid certificate that expires last, and a future one
   CHECK(CertificateList(bundles, 200).file_text() == "/next a.com\n/old b.com\n");
 }
 
+TEST_CASE("A self-signed certificate serves only the names that no valid issued one covers") {
+  CertificateList::ByFile bundles = {{"/own", bundle({"a.com", "b.a.com", "c.com"}, 0, 900)},
+                                     {"/issued", bundle({"a.com", "*.a.com"}, 0, 300, true)}};
+  bundles["/own"].certificate.is_self_signed = true;
+  CHECK(CertificateList(bundles, 100).file_text() == "/issued *.a.com a.com\n/own c.com\n");
+  CHECK(CertificateList(bundles, 300).file_for("a.com") == "/own");
+}
+
 TEST_CASE("An RSA and an EC certificate are served side by side, until one expires") {
   const CertificateList::ByFile bundles = {{"/ec", bundle({"a.com"}, 0, 300)},
                                            {"/rsa", bundle({"a.com"}, 0, 600, true)}};

@@ -38,6 +38,17 @@ class Site:
 
 
 @test()
+def test_a_self_signed_placeholder_gives_way_to_an_issued_certificate(scene):
+    site = Site(scene)
+    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "3650",
+            "-subj", f"/CN={APP}", "-addext", f"subjectAltName=DNS:{APP}",
+            "-keyout", site.folder / "placeholder.key", "-out", site.folder / "placeholder.crt")
+    Client(site.proxy.https_port, site.folder / "placeholder.crt").wait_certificate(APP)
+    site.write("issued.pem", "".join(site.authority.issue(APP, kind=RSA)))
+    site.secure.wait_certificate(APP, timeout=15)
+
+
+@test()
 def test_certificates_are_found_as_people_store_them(scene):
     site = Site(scene, start=False)
     issue = site.authority.issue
