@@ -234,6 +234,7 @@ OrderOutcome read_lego_output(std::string_view output, LegoEnd end) {
 }
 
 bool is_waiting_out_rate_limit(std::string_view output) {
+  if (sleeps_after_post(output, "429")) return true;
   if (!says(output, kRetryWarning)) return false;
   std::string_view rest = after_last(output, kRetryWarning);
   const std::string_view warning = take_until(rest, '\n');

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <string>
 #include <utility>
 
+#include "base/duration.h"
 #include "base/words.h"
 
 namespace shoal::certificates {
@@ -35,13 +37,30 @@ Duration go_duration_in(std::string_view text) {
   return text.empty() ? sum : Duration{};
 }
 
+/// Returns an empty string while lego is still writing the line.
+std::string_view last_whole_line(std::string_view output) {
+  if (!output.ends_with('\n')) return {};
+  output.remove_suffix(1);
+  return output.substr(output.rfind('\n') + 1);
+}
+
 }  // namespace
 
+bool sleeps_after_post(std::string_view output, std::string_view status) {
+  const std::string mark = " msg=Retry. error=\"acme: error: " + std::string(status);
+  return last_whole_line(output).find(mark) != std::string_view::npos;
+}
+
 std::optional<RequestedWait> requested_wait_in(std::string_view output) {
-  if (!output.ends_with('\n')) return std::nullopt;
-  output.remove_suffix(1);
-  const std::string_view line = output.substr(output.rfind('\n') + 1);
+  const std::string_view line = last_whole_line(output);
   for (const bool is_rate_limit : {true, false}) {
+    if (sleeps_after_post(output, is_rate_limit ? "429" : "503")) {
+      std::string_view text = line.substr(line.rfind('=') + 1);
+      // A date in the header leaves nanoseconds, as in 59m58s250ms17ns.
+      if (text.ends_with("ns")) text = text.substr(0, text.find_last_not_of("0123456789", text.size() - 3) + 1);
+      const Duration time = duration_from_text(text).value_or(Duration{});
+      if (time > kLongestOwnSleep) return RequestedWait{is_rate_limit, time};
+    }
     const std::string_view status = is_rate_limit ? " (status: 429)" : " (status: 503)";
     const std::size_t at = line.rfind(status);
     if (at == std::string_view::npos) continue;

@@ -105,6 +105,22 @@ TEST_CASE("The header Retry-After is read from the sleep that lego logs") {
   CHECK((closed.retry_after == 1h && closed.failure.cause == Cause::kServerError && !closed.has_ordered));
 }
 
+TEST_CASE("The sleep after a POST is read as lego 5.10.1 logs it") {
+  // This line is not a recording. It follows retrievablePost in acme/api/api.go of lego 5.10.3.
+  const auto retry_line = [](const std::string& status, const std::string& time) {
+    return "time=2027-01-02T17:01:47.548Z level=DEBUG msg=Retry. error=\"acme: error: " + status +
+           " :: POST :: https://ca.test/order :: urn:ietf:params:acme:error:rateLimited :: too many\" duration=" +
+           time + "\n";
+  };
+  const OrderOutcome outcome = read_lego_output(retry_line("429", "1d"), LegoEnd::kFailure);
+  CHECK((outcome.retry_after == 24h && outcome.failure.cause == Cause::kRateLimit && !outcome.has_ordered));
+  CHECK(outcome.failure.text == "rateLimited: too many");
+  CHECK(read_lego_output(retry_line("503", "59m58s250ms17ns"), LegoEnd::kFailure).retry_after == 59min + 58s + 250ms);
+  CHECK(is_waiting_out_rate_limit(retry_line("429", "260ms17ns")));
+  CHECK_FALSE(is_waiting_out_rate_limit(retry_line("400", "260ms17ns")));
+  CHECK_FALSE(is_waiting_out_rate_limit(retry_line("429", "1s") + recorded("5", "issued")));
+}
+
 TEST_CASE("The authority's advice is read from the versions of lego that ask for it") {
   for (const std::string version : {"4.35", "5"}) {
     CHECK(read_lego_output(recorded(version, "ari-wait"), LegoEnd::kSuccess).advice == Advice::kWait);
