@@ -80,6 +80,14 @@ def test_a_client_behind_a_balancer_chooses_no_forwarded_header(scene):
 
 
 @test()
+def test_a_balancer_may_name_an_ipv6_client_with_its_port(scene):
+    proxy = behind_balancers(scene)
+    serving(scene, proxy, "web", APP)
+    client = seen(proxy.client, APP, [("X-Forwarded-For", "[2001:db8::1]:50123")])["headers"]["x-real-ip"]
+    check(client == ["2001:db8::1"], f"the worker takes {client} for the client")
+
+
+@test()
 def test_a_balancer_that_names_no_client_passes_no_allow(scene):
     proxy = behind_balancers(scene, auth={"sso": "forward backend://sso/check"})
     server = serving(scene, proxy, "sso", backend="sso")
