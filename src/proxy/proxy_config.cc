@@ -556,7 +556,8 @@ class ConfigText : private ConfigLines {
     section({"backend shoal_unrouted"});
     line({"http-request return status 404 ",
           has_page("404") ? "default-errorfiles"
-                          : R"(content-type text/plain string "No route for this host and path.\n")"});
+                          : R"(content-type text/plain string "No route for this host and path.\n")"
+                            " hdr Cache-Control no-cache"});
     if (!takes_all_challenges()) return;
     section({"backend shoal_challenges"});
     line({"http-request return status 404 unless METH_GET { path_reg ^", kChallengePath, "[A-Za-z0-9_-]+$ }"});

@@ -3,6 +3,7 @@ import base64
 import gzip
 import json
 import os
+import select
 import subprocess
 
 from rig import KEY, check, test, wait_until
@@ -100,6 +101,18 @@ def test_timeout_limits_one_route_but_not_its_websockets(scene):
     websocket = Websocket(proxy.client, APP)
     proxy.client.expect({f"{APP}/slow?ms=3000": 504, "slow.test/slow?ms=1500": "web"})
     websocket.check_echoes()
+
+
+@test()
+def test_timeout_spares_a_client_that_pauses_its_upload_except_on_old_haproxy(scene):
+    proxy = Proxy(scene)
+    serving(scene, proxy, "web", APP, options=["timeout=2s"])
+    with proxy.client.socket_to(APP) as s:
+        s.sendall(f"POST / HTTP/1.1\r\nHost: {APP}\r\nContent-Length: 4\r\n\r\nab".encode())
+        if not select.select([s], [], [], 4)[0]:
+            s.sendall(b"cd")
+        status = int(s.recv(100).split()[1])
+    check(status == (504 if proxy.tell("show version").startswith("2.6.") else 200), f"the upload gets {status}")
 
 
 @test(seconds=120)
@@ -229,6 +242,12 @@ def test_options_apply_exactly_once_while_haproxy_reloads(scene):
     load.finish()
     arrived = {(one["target"], *one["headers"].get("x-once", []), *one["headers"]["host"]) for one in task.requests()}
     check(arrived == {("/a/b", "1", "inner")}, f"the worker has received {arrived}")
+
+
+@test()
+def test_no_cache_may_keep_the_404_for_a_missing_route(scene):
+    answer = Proxy(scene).client.get(APP)
+    check((answer.status, answer.headers["Cache-Control"]) == (404, "no-cache"), answer.headers)
 
 
 @test()
