@@ -71,6 +71,10 @@ void write_detours(const ConfigOptions& options, const DetourSurroundings& aroun
   out.line({"compression type ", kCompressedTypes});
   if (logs_inside) out.line({"http-request set-log-level silent"});
   out.line({"http-after-response del-header Content-Encoding if { res.hdr(content-encoding) -m str shoal-none }"});
+  // HAProxy weakens the ETag of what it compresses, and a weak tag fails every If-Match. The suffix tells such a tag
+  // from one that the worker has made weak, so that the rules of `compress` in route/option_table.cc can restore it.
+  out.line({R"re(http-after-response replace-header ETag '^(".*)"$' 'W/\1-shoal"')re",
+            R"( if { res.comp } || { status 304 } { var(txn.shoal_etags) -m sub -- '-shoal"' })"});
   write_way_back(options, out);
 
   out.section({"frontend shoal_detour"});

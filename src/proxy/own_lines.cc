@@ -185,6 +185,18 @@ std::string with_local_allow(std::string_view frontend) {
   return out;
 }
 
+Lines with_lasting_tables(Lines lines) {
+  for (auto& [place, text] : lines) {
+    for (std::size_t at = 0; at < text.size(); at = std::min(text.find('\n', at), text.size()) + 1) {
+      const std::vector<std::string_view> words =
+          written_words(std::string_view(text).substr(at, text.find('\n', at) - at));
+      if (words.empty() || words[0] != "stick-table" || std::count(words.begin(), words.end(), "peers") > 0) continue;
+      text.insert(text.find(words[0], at) + words[0].size(), " peers " + std::string(kLocalPeers));
+    }
+  }
+  return lines;
+}
+
 std::string lines_mark(const Lines& lines) { return std::to_string(hash64(as_bytes(to_json(lines)))); }
 
 }  // namespace shoal::proxy

@@ -31,6 +31,11 @@ void keep_addresses(Lines& lines, std::string_view backend, const ServerAddresse
 /// In HAProxy, `http-request allow` ends all rules of a frontend, and the proxy's routing follows the user's rules.
 /// Returns the frontend's lines such that `allow` skips only the user's own later rules.
 [[nodiscard]] std::string with_local_allow(std::string_view frontend);
+/// The stick tables of this `peers` section survive a reload, because the old HAProxy process sends them to the new
+/// one.
+inline constexpr std::string_view kLocalPeers = "shoal_tables";
+/// Adds kLocalPeers to each `stick-table` that has no peers of its own.
+[[nodiscard]] Lines with_lasting_tables(Lines lines);
 
 /// Returns a word that identifies the lines.
 [[nodiscard]] std::string lines_mark(const Lines& lines);

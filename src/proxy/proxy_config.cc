@@ -112,6 +112,12 @@ bool has_keyword(std::string_view lines, std::string_view keywords) {
   return false;
 }
 
+/// The proxy adds no `peers` section beside one of the user's. With two, HAProxy 3.4 lost the tables of either one at a
+/// reload.
+bool has_own_peers(const Lines& lines) {
+  return !own_sections(lines, "peers").empty() || has_keyword(lines_for(lines, "global"), "localpeer");
+}
+
 /// Returns the user's lines for all backends, followed by those for this one.
 std::string lines_of_backend(const Lines& lines, std::string_view name) {
   const std::string_view shared = lines_for(lines, "backend");
@@ -156,7 +162,8 @@ class ConfigText : private ConfigLines {
     write_hand_over();
     write_own_backends();
     if (budget_.bytes > 0) write_admission_table(*this);
-    rules_.write_sections();
+    write_local_peers();
+    rules_.write_sections(budget_, !has_own_peers(lines_));
     const bool has_own_log = has_keyword(lines_for(lines_, "frontend"), "log log-format no capture");
     if (options_.has_lua) write_detours(options_, {has_own_log, shares_lua_}, *this);
     if (const std::string_view sections = lines_for(lines_, "sections"); !sections.empty()) {
@@ -181,21 +188,30 @@ class ConfigText : private ConfigLines {
                        [word](const auto& placed) { return mentions(placed.second, word); });
   }
 
-  /// A request can use each counter for only one table, so ours must not be one of the user's.
-  [[nodiscard]] std::string_view free_sticky_counter() const {
+  /// Returns the first or the last stick counter that is free, or an empty string. A request can use each counter for
+  /// only one table, so ours must not be one of the user's.
+  [[nodiscard]] std::string_view free_sticky_counter(bool takes_first) const {
     constexpr std::array<std::string_view, 3> kCounters = {"sc0", "sc1", "sc2"};
     std::size_t count = kCounters.size();
     if (std::size_t set = 0; haproxy::parse_number(global_value(lines_, "tune.stick-counters"), set)) {
       count = std::min(count, set);
     }
-    while (count > 0) {
-      if (!user_mentions(std::string("track-").append(kCounters.at(--count)))) return kCounters.at(count);
+    for (std::size_t tried = 0; tried < count; ++tried) {
+      const std::string_view counter = kCounters.at(takes_first ? tried : count - 1 - tried);
+      if (!user_mentions(std::string("track-").append(counter))) return counter;
     }
     return {};
   }
 
   [[nodiscard]] bool limits_clients() const {
     return connections_.clients > 0 && !has_keyword(lines_for(lines_, "defaults"), "maxconn");
+  }
+
+  void write_local_peers() {
+    if (has_own_peers(lines_)) return;
+    section({"# At a reload, the old process sends its stick tables to the new one.\n", "peers ", kLocalPeers});
+    line({"bind unix@", files_.tables_socket, " mode 600"});
+    line({"server shoal"});
   }
 
   void write_global() {
@@ -238,6 +254,7 @@ class ConfigText : private ConfigLines {
     if (limits_clients() && !sets_maxconn("frontend") && !sets_maxconn("sections")) {
       line({"set-var proc.shoal_maxconn int(0)   # The hold ends before the limit of shoal_www is reached."});
     }
+    if (!has_own_peers(lines_)) line({"localpeer shoal"});
     line({haproxy::kSteeringLine, " int(0)"});
     if (!options_.mark.empty()) line({"set-var ", kMarkVariable, " str(", options_.mark, ")"});
     user_lines(without_grace(lines_for(lines_, "global")));
@@ -310,7 +327,7 @@ class ConfigText : private ConfigLines {
                                                  : mentions(lines_for(lines_, "sections"), "use-server");
     if (may_choose_server) line({haproxy::kBackendHeaderGuard});
     if (!has_own_lines) write_shortcut();
-    if (budget_.bytes > 0) write_admission_rules(budget_, free_sticky_counter(), *this);
+    if (budget_.bytes > 0) write_admission_rules(budget_, free_sticky_counter(false), *this);
     if (options_.has_lua) {
       constexpr std::string_view kNoteWait = " { bool(true),set-var(txn.shoal_is_late) -m found }";
       line({"http-request lua.shoal_hold if ", haproxy::kIsEmpty, " ", kHasRoom, kNoteWait, " || ", haproxy::kIsFilling,
@@ -506,6 +523,7 @@ class ConfigText : private ConfigLines {
   }
 
   void write_switch() {
+    rules_.write_cors_headers();
     // A request whose options have been applied stays in this process, or the next one would apply them again.
     line({"use_backend shoal_successor if ", kIsReplaced, " !{ var(txn.shoal_options) -m found }"});
     if (options_.has_lua) {
@@ -604,7 +622,8 @@ class ConfigText : private ConfigLines {
       *this,
       {.stick_counters = global_value(lines_, "tune.stick-counters").empty(),
        .buffers = global_value(lines_, "tune.bufsize").empty() && global_value(lines_, "tune.maxrewrite").empty(),
-       .script_per_thread = !shares_lua_}};
+       .script_per_thread = !shares_lua_,
+       .rate_counter = free_sticky_counter(true)}};
 };
 
 }  // namespace
@@ -634,6 +653,7 @@ Files::Files(const std::string& directory)
       auth_socket(directory + "/auth.sock"),
       password_socket(directory + "/login.sock"),
       detour_socket(directory + "/detour.sock"),
+      tables_socket(directory + "/tables.sock"),
       lock(directory + "/lock"),
       closed_mark(directory + "/gossip-closed"),
       start_mark(directory + "/catching-up"),
@@ -706,7 +726,7 @@ std::set<std::string, std::less<>> own_sections(const Lines& lines, std::string_
 }
 
 std::string config_template(const ConfigOptions& options, const Lines& lines, const Backends& backends) {
-  return ConfigText(options, lines).write(backends);
+  return ConfigText(options, has_own_peers(lines) ? lines : with_lasting_tables(lines)).write(backends);
 }
 
 }  // namespace shoal::proxy

@@ -23,8 +23,8 @@ struct Files {
   explicit Files(const std::string& directory);
 
   /// Returns the paths of the sockets that haproxy.cfg binds.
-  [[nodiscard]] std::array<std::string*, 5> haproxy_sockets() {
-    return {&admin_socket, &hand_over_socket, &reroute_socket, &auth_socket, &detour_socket};
+  [[nodiscard]] std::array<std::string*, 6> haproxy_sockets() {
+    return {&admin_socket, &hand_over_socket, &reroute_socket, &auth_socket, &detour_socket, &tables_socket};
   }
 
   std::string config;
@@ -53,6 +53,7 @@ struct Files {
   std::string auth_socket;
   std::string password_socket;
   std::string detour_socket;
+  std::string tables_socket;  // An old HAProxy process sends its stick tables to the new one through this socket.
   std::string lock;
   // This empty file exists if the last `shoal proxy` in this directory had its gossip closed to strangers (encrypted,
   // loopback-only or disabled). A successor started with --replace then refuses settings that would leave gossip open.

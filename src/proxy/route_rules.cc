@@ -1,6 +1,7 @@
 #include "proxy/route_rules.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/hash.h"
 #include "haproxy/advice/shipped_rules.h"
@@ -10,6 +11,7 @@
 #include "proxy/auth_rules.h"
 #include "proxy/error_pages.h"
 #include "proxy/forwarded_headers.h"
+#include "proxy/own_lines.h"
 #include "route/route_map.h"
 
 namespace shoal::proxy {
@@ -20,6 +22,13 @@ void replace_each(std::string& text, std::string_view mark, std::string_view rep
     text.replace(at, mark.size(), replacement);
   }
 }
+
+/// A stick table counts over one period, so each unit of the option rate_limit has a table of its own.
+struct RatePeriod {
+  std::string_view unit;
+  std::string_view seconds;
+};
+constexpr std::array<RatePeriod, 2> kRatePeriods = {{{"s", "1"}, {"m", "60"}}};
 
 }  // namespace
 
@@ -52,15 +61,15 @@ void RouteRules::write_request_rules(bool may_divert) {
     write_passing_on();
     // This names the options that need none of the remaining rules, so that a new option cannot be skipped by mistake.
     out_.line({"http-request allow if { var(txn.shoal_options) -m reg '^&[^&]*(&(", route::kTimeout, "|",
-               route::kSticky, "|", route::kCompress, ")=[^&]*)*&$' }"});
+               route::kSticky, ")=[^&]*)*&$' }"});
   }
   out_.line({"http-request set-var-fmt(txn.shoal_options) %[var(txn.shoal_options)]guard=%[var(txn.shoal_route),",
              "field(1,/),", guard_lookup(), "]& if { var(txn.shoal_options) -m end &guarded=1& }"});
   write_path_check();
+  out_.line({"acl shoal_needs_address var(txn.shoal_options) -m sub &", route::kAllow, "= &", route::kRateLimit, "="});
   write_client_search(
       options_.trusted,
-      " if " + has_option(route::kAllow) + (options_.inputs.auth.empty() ? "" : " || " + has_option(route::kAuth)),
-      out_);
+      " if shoal_needs_address" + (options_.inputs.auth.empty() ? "" : " || " + has_option(route::kAuth)), out_);
   for (const route::OptionSpec& option : route::option_table()) write_check(option);
   if (may_divert) write_passing_on();
   write_header_edits();
@@ -110,11 +119,33 @@ void RouteRules::write_path_check() {
 /// unchanged: since HAProxy 3.0, the converter `ipmask` takes 2002:a00:1::5 for 10.0.0.1, and ::1 for 0.0.0.1.
 void RouteRules::write_address_digits() {
   const bool is_source = options_.trusted.empty();
-  if (!is_source)
-    write_rules_of(route::kAllow, "http-request set-header Shoal-Client %[var(txn.shoal_client)] if @has");
+  if (!is_source) out_.line({"http-request set-header Shoal-Client %[var(txn.shoal_client)] if shoal_needs_address"});
   out_.line({"http-request set-var(txn.shoal_address) ", is_source ? "src" : "req.hdr_ip(Shoal-Client)",
-             ",hex,regsub(^00000000000000000000FFFF,) if ", has_option(route::kAllow)});
-  if (!is_source) write_rules_of(route::kAllow, "http-request del-header Shoal-Client if @has");
+             ",hex,regsub(^00000000000000000000FFFF,) if shoal_needs_address"});
+  if (!is_source) out_.line({"http-request del-header Shoal-Client if shoal_needs_address"});
+}
+
+/// Only admitted requests are tracked, or a client that keeps trying would never get in again. The first 16 digits of
+/// an IPv6 address are its /64.
+void RouteRules::write_rate_check() {
+  if (rate_counter_.empty()) {
+    return write_rules_of(route::kRateLimit,
+                          "# No stick counter is left for rate_limit.\nhttp-request deny deny_status 503 if @has");
+  }
+  write_rules_of(route::kRateLimit,
+                 "http-request set-var-fmt(txn.shoal_rate) %[@value]/%[var(txn.shoal_address),bytes(0,16)] if @has");
+  const std::string page = options_.inputs.pages.contains("429")
+                               ? R"("text/html; charset=utf-8" file )" + options_.files.pages.at("429")
+                               : R"(text/plain string "Too many requests. Try again later.\n")";
+  constexpr std::string_view kKey = "var(txn.shoal_rate),field(3,/,2)";
+  for (const auto& [unit, seconds] : kRatePeriods) {
+    const std::string applies = " if { var(txn.shoal_rate) -m sub /" + std::string(unit) + "/ }";
+    out_.line({"http-request deny deny_status 429 content-type ", page, " hdr Retry-After ", seconds,
+               " hdr Cache-Control no-store", applies,
+               " { var(txn.shoal_rate),field(1,/),set-var(txn.shoal_rate_max) -m found } { ", kKey,
+               ",table_http_req_rate(shoal_rate_", unit, "),sub(txn.shoal_rate_max) ge 0 }"});
+    out_.line({"http-request track-", rate_counter_, " ", kKey, " table shoal_rate_", unit, applies});
+  }
 }
 
 void RouteRules::write_check(const route::OptionSpec& option) {
@@ -129,6 +160,7 @@ void RouteRules::write_check(const route::OptionSpec& option) {
                    "http-request deny deny_status 403 if @has !{ var(txn.shoal_range),map_beg(" +
                        options_.files.route_map + ") -m found }");
   }
+  if (name == route::kRateLimit) write_rate_check();
   if (name == route::kMaintenance) {
     out_.line({R"(http-request return status 503 content-type "text/html; charset=utf-8" lf-file )",
                options_.files.pages.at(std::string(kMaintenancePageName)),
@@ -148,6 +180,19 @@ void RouteRules::write_response_rules() {
   out_.line({".if version_atleast(3.4)"});
   write_edit_actions("http-response", route::kResponseHeader);
   out_.line({".endif"});
+}
+
+/// Unlike `http-response` rules, these also apply to the proxy's own responses.
+void RouteRules::write_cors_headers() {
+  if (!options_.has_lua) return;
+  out_.lines({"http-after-response allow unless { var(txn.shoal_cors) -m found }",
+              "http-after-response del-header Access-Control-Allow-Origin",
+              "http-after-response del-header Access-Control-Allow-Credentials",
+              "http-after-response add-header Vary Origin",
+              "http-after-response allow unless { var(txn.shoal_origin) -m found }",
+              "http-after-response add-header Access-Control-Allow-Origin %[var(txn.shoal_origin)]"});
+  out_.line({"http-after-response add-header Access-Control-Allow-Credentials true",
+             " unless { var(txn.shoal_origin) -m str * }"});
 }
 
 void RouteRules::write_switches() {
@@ -190,11 +235,16 @@ void RouteRules::write_failure_count(std::string_view unless) {
   if (!count_failure_.empty()) out_.line({count_failure_, " unless ", unless});
 }
 
-void RouteRules::write_sections() {
+void RouteRules::write_sections(const MemoryBudget& budget, bool has_local_peers) {
   static_assert(route::kClosedBackend == haproxy::kFailureTable && kCountFailure.ends_with(haproxy::kFailureTable));
   out_.section({"backend ", route::kClosedBackend});
   out_.line({"stick-table type string len 64 size 2k store http_req_cnt   # Counts failures by backend."});
   out_.line({"http-request deny deny_status 503"});
+  for (const auto& [unit, seconds] : kRatePeriods) {
+    out_.section({"backend shoal_rate_", unit});
+    out_.line({"stick-table type string len 40 size ", std::to_string(budget.rate_entries()), " expire ", seconds,
+               "s store http_req_rate(", seconds, "s)", has_local_peers ? " peers " + std::string(kLocalPeers) : ""});
+  }
   if (!options_.has_lua) return;
   write_redirect_backend();
   write_answer_backend(out_);

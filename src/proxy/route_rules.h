@@ -50,6 +50,8 @@ class RouteRules {
     bool buffers = true;
     // routes.lua can reuse its sockets only if each thread has its own copy of the script.
     bool script_per_thread = true;
+    // The option rate_limit needs a stick counter, such as "sc0". This is empty if the user's lines have all of them.
+    std::string_view rate_counter{};
   };
   /// `options` and `out` must outlive this object.
   RouteRules(const ConfigOptions& options, ConfigLines& out, Untouched untouched)
@@ -57,12 +59,15 @@ class RouteRules {
         out_(out),
         count_failure_(untouched.stick_counters ? kCountFailure : ""),
         has_own_reserve_(untouched.buffers),
-        has_script_per_thread_(untouched.script_per_thread) {}
+        has_script_per_thread_(untouched.script_per_thread),
+        rate_counter_(untouched.rate_counter) {}
 
   /// Writes the rules that follow a frontend's lookup of the route. `may_divert` is true if the frontend has the user's
   /// own `use_backend` lines.
   void write_request_rules(bool may_divert);
   void write_response_rules();
+  /// Writes the rules that give responses the headers of the option cors. They must follow all of the user's lines.
+  void write_cors_headers();
   /// Writes the `use_backend` line for routes that only redirect.
   void write_switches();
   /// Writes the backend rules that must precede the hand-over to the next HAProxy process.
@@ -71,7 +76,7 @@ class RouteRules {
   void write_cookie(std::string_view backend, bool has_own_key);
   /// Writes the rule that counts a failure for the route's backend, for a request that is in another backend.
   void write_failure_count(std::string_view unless);
-  void write_sections();
+  void write_sections(const MemoryBudget& budget, bool has_local_peers);
 
  private:
   /// Writes the lines of an option's row, with @has and @value filled in.
@@ -83,6 +88,7 @@ class RouteRules {
   void write_passing_on();
   void write_path_check();
   void write_address_digits();
+  void write_rate_check();
   void write_redirect_backend();
 
   const ConfigOptions& options_;
@@ -90,6 +96,7 @@ class RouteRules {
   const std::string_view count_failure_;
   const bool has_own_reserve_;
   const bool has_script_per_thread_;
+  const std::string_view rate_counter_;
 };
 
 }  // namespace shoal::proxy

@@ -8,7 +8,21 @@ namespace {
 
 using Form = OptionSpec::Form;
 
-// The rules of `allow`, `auth`, `plain_http`, `sticky` and `compress` depend on the proxy's settings, so
+// These set txn.shoal_origin to the request's origin if the list has it, or else to * if the list has that. The list
+// comes first in the pattern's subject, because only the client's text can contain a "|".
+constexpr std::string_view kCorsRules =
+    "http-request set-var(txn.shoal_cors) @value,url_dec if @has\n"
+    "http-request set-var(txn.shoal_origin) str(*) if { var(txn.shoal_cors) -m beg * }\n"
+    "http-request set-var(txn.shoal_origin) var(txn.shoal_asker) if { var(txn.shoal_cors) -m found }"
+    " { req.fhdr(origin),set-var(txn.shoal_asker) -m found }"
+    " { 'var(txn.shoal_cors),concat(|,txn.shoal_asker),"
+    R"re(regsub("^([^|]*,)?([^,|]+)(,[^|]*)?[|]\2$",listed)' -m str listed })re"
+    "\nhttp-request return status 204 hdr Access-Control-Max-Age 600"
+    " hdr Access-Control-Allow-Methods %[req.fhdr(access-control-request-method)]"
+    " hdr Access-Control-Allow-Headers %[req.fhdr(access-control-request-headers)]"
+    " if { var(txn.shoal_origin) -m found } METH_OPTIONS { req.fhdr(access-control-request-method) -m found }";
+
+// The rules of `allow`, `auth`, `rate_limit`, `plain_http`, `sticky` and `compress` depend on the proxy's settings, so
 // files in src/proxy write them. A row's place in this table still says when its check runs.
 constexpr OptionSpec kRouteOptions[] = {
     {.name = kStripPrefix,
@@ -34,6 +48,8 @@ constexpr OptionSpec kRouteOptions[] = {
     {.name = kPlainHttp, .parse = &parse_boolean, .form = Form::kBoolean},
     {.name = kRedirectTo, .parse = &parse_redirect_host, .is_internal = true},
     {.name = kAllow, .parse = &parse_range, .form = Form::kSet, .stricter = &common_ranges, .protects = true},
+    {.name = kCors, .parse = &parse_origin, .form = Form::kSet, .rules = {.check = kCorsRules}, .is_of_service = true},
+    {.name = kRateLimit, .parse = &parse_rate, .is_of_service = true},
     {.name = kAddSlash,
      .parse = &parse_boolean,
      .form = Form::kBoolean,
@@ -77,7 +93,15 @@ constexpr OptionSpec kRouteOptions[] = {
                              "http-request set-timeout tunnel @value if @has { @value -m int gt 3600000 }"},
      .is_of_service = true},
     {.name = kSticky, .parse = &parse_boolean, .form = Form::kBoolean, .stricter = &all_of_both, .is_of_service = true},
-    {.name = kCompress, .parse = &parse_boolean, .form = Form::kBoolean, .is_of_service = true},
+    {.name = kCompress,
+     .parse = &parse_boolean,
+     .form = Form::kBoolean,
+     // These give the worker its own ETag back, which proxy/detours.cc has marked in a compressed response.
+     .rules = {.change = R"(http-request replace-value If-Match '^W/(".*)-shoal"$' '\1"' if @has)"
+                         "\n"
+                         R"(http-request replace-value If-None-Match '^W/(".*)-shoal"$' '\1"' if @has)"
+                         R"( { req.fhdr(if-none-match),set-var(txn.shoal_etags) -m found })"},
+     .is_of_service = true},
 };
 
 }  // namespace

@@ -18,6 +18,7 @@ inline constexpr std::string_view kAddSlash = "add_slash";
 inline constexpr std::string_view kAllow = "allow";
 inline constexpr std::string_view kAuth = "auth";
 inline constexpr std::string_view kCompress = "compress";
+inline constexpr std::string_view kCors = "cors";
 inline constexpr std::string_view kMaintenance = "maintenance";
 inline constexpr std::string_view kMatch = "match";
 inline constexpr std::string_view kMatchHeader = "match_header";
@@ -26,6 +27,7 @@ inline constexpr std::string_view kMaxBody = "max_body";
 /// worker wrong paths, so the name makes such a proxy refuse the task (see options.h).
 inline constexpr std::string_view kOwnStrip = "require_strip";
 inline constexpr std::string_view kPlainHttp = "plain_http";
+inline constexpr std::string_view kRateLimit = "rate_limit";
 inline constexpr std::string_view kRedirect = "redirect";
 inline constexpr std::string_view kRedirectFrom = "redirect_from";
 inline constexpr std::string_view kRedirectStatus = "redirect_status";

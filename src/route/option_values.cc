@@ -24,6 +24,13 @@ constexpr std::size_t kHeaderNameSizeMax = 64;
 constexpr std::size_t kAuthNameSizeMax = 32;
 // HAProxy counts a timeout's milliseconds in 31 bits, which last for 24.8 days.
 constexpr Duration kTimeoutMax = 24 * 24h;
+constexpr std::uint32_t kRateMax = 1'000'000;
+
+/// Returns 0 unless all of the text is a number.
+std::uint32_t whole_number(std::string_view text) {
+  std::uint32_t number = 0;
+  return std::from_chars(text.data(), text.data() + text.size(), number).ptr == text.data() + text.size() ? number : 0;
+}
 
 bool is_among(std::string_view word, std::initializer_list<std::string_view> words) {
   return std::find(words.begin(), words.end(), word) != words.end();
@@ -187,6 +194,44 @@ std::string parse_timeout(std::string_view text, std::string& value) {
     return "is not a time from 1ms to 24d; write it as 30s or 5m";
   }
   value = timeout ? duration_text(*timeout) : std::string(kOff);
+  return {};
+}
+
+std::string parse_rate(std::string_view text, std::string& value) {
+  const std::uint32_t count = whole_number(take_until(text, '/'));
+  if (count == 0 || count > kRateMax || !is_among(text, {"s", "m"})) {
+    return "is not a rate; write 1 to 1000000 requests for each second or minute, as in 10/s or 5/m";
+  }
+  value = std::to_string(count).append("/").append(text);
+  return {};
+}
+
+std::string parse_origin(std::string_view text, std::string& value) {
+  value = lowered(text);
+  if (value == "*") return {};
+  if (value.find('*') != std::string::npos) return "has a wildcard; list each origin, or write * alone for all";
+  if (value.ends_with('/')) value.pop_back();
+  const auto consists_of = [](std::string_view part, std::string_view marks) {
+    return !part.empty() && std::all_of(part.begin(), part.end(), [marks](char c) {
+      return is_ascii_letter(c) || is_ascii_digit(c) || marks.find(c) != std::string_view::npos;
+    });
+  };
+  std::string_view rest = value;
+  const std::string_view scheme = take_until(rest, ':');
+  const bool has_slashes = rest.starts_with("//");
+  rest.remove_prefix(has_slashes ? 2 : 0);
+  const bool has_port = !rest.ends_with(']') && rest.find(':') != std::string_view::npos;
+  const std::string_view host = has_port ? rest.substr(0, rest.rfind(':')) : rest;
+  const std::uint32_t port = has_port ? whole_number(rest.substr(host.size() + 1)) : 0;
+  const bool is_ipv6 =
+      host.starts_with('[') && host.ends_with(']') && consists_of(host.substr(1, host.size() - 2), ":");
+  if (!consists_of(scheme, "+-.") || !has_slashes || !(is_ipv6 || consists_of(host, "-._")) ||
+      (has_port && (port == 0 || port > UINT16_MAX))) {
+    return "is not an origin; write a scheme and a host without a path, as in https://app.example.com or "
+           "http://localhost:3000";
+  }
+  const bool is_implied = !has_port || (scheme == "http" && port == 80) || (scheme == "https" && port == 443);
+  value = std::string(scheme).append("://").append(host).append(is_implied ? "" : ":" + std::to_string(port));
   return {};
 }
 

@@ -31,6 +31,10 @@ inline constexpr std::string_view kDefaultMaintenanceMessage = "This service is 
 [[nodiscard]] std::string parse_size(std::string_view text, std::string& value);
 [[nodiscard]] std::string parse_auth_name(std::string_view text, std::string& value);
 [[nodiscard]] std::string parse_timeout(std::string_view text, std::string& value);
+/// Parses a number of requests for each second or minute into the form "5/s" or "5/m".
+[[nodiscard]] std::string parse_rate(std::string_view text, std::string& value);
+/// Parses "*", or an origin into the form in which browsers send it.
+[[nodiscard]] std::string parse_origin(std::string_view text, std::string& value);
 
 /// Returns the number of bytes in a size such as "500K" or "2G".
 [[nodiscard]] std::optional<std::uint64_t> bytes_of(std::string_view text);

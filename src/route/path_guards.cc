@@ -50,16 +50,18 @@ std::string canonical_path(std::string_view path) {
 }
 
 std::string protection_id(const Options& options) {
-  if (!options.is_protected()) return {};
-  const Options protection = options.protection();
-  return std::to_string(hash64(as_bytes(protection.text())));
+  const bool is_limited = options.is_on(kRateLimit);
+  if (!is_limited && !options.is_protected()) return {};
+  const std::string text = options.protection().text() + (is_limited ? " " + options.value_of(kRateLimit) : "");
+  return std::to_string(hash64(as_bytes(text)));
 }
 
 bool may_share_guards(const Routes& part, const Routes& rest) {
   const auto wildcards = rows_starting_with(rest, "*");
   const auto has_whole_host = [&part](const auto& row) { return part.contains(host_of(row.first)); };
   if (wildcards.first == wildcards.last || std::all_of(part.begin(), part.end(), has_whole_host)) return false;
-  return has_protected_route(part) || has_protected_route(wildcards);
+  const auto is_guarded = [](const auto& row) { return !protection_id(row.second.options).empty(); };
+  return std::any_of(part.begin(), part.end(), is_guarded) || std::any_of(wildcards.first, wildcards.last, is_guarded);
 }
 
 void PathGuards::Neighbourhood::add(const Neighbourhood& other) {

@@ -23,7 +23,8 @@ namespace shoal::route {
 /// Returns the simplest path that a web server might take `path` for, without a final slash. The function
 /// canonical_path in proxy/routes.lua must give the same result.
 [[nodiscard]] std::string canonical_path(std::string_view path);
-/// Returns a short text that is equal for equal protections, or an empty string if the options have no protection.
+/// Returns a short text that is equal for equal protections, or an empty string if the options have no protection. For
+/// the guards of paths, the option rate_limit counts as a protection too.
 [[nodiscard]] std::string protection_id(const Options& options);
 /// Returns true if the guards of `part`, which has no wildcards, may affect those of the wildcards in `rest`, or be
 /// affected by them.

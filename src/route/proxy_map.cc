@@ -96,7 +96,7 @@ class ProxyMap {
   void add_guards() {
     std::map<std::string_view, std::uint64_t> hashes;
     for (const auto& [route, target] : routes_) {
-      const std::string id = protection_id(target.options);
+      const std::string id = protection_id(target.options.protection());
       if (id.empty()) continue;
       std::uint64_t& hash = hashes[target.backend];
       const std::string protected_route = std::string(route).append(" ").append(id);
@@ -170,6 +170,9 @@ class ProxyMap {
     if (values.empty() || option.name == kStripPrefix || option.name == kStripOnly) return {};
     if (option.name == kAllow) return add_ranges(target.backend, target.options);
     if (option.name == kAddSlash) return is_exact(route) ? "" : percent_encoded(path_of(route));
+    if (option.name == kRateLimit) {
+      return values.front() + "/" + std::to_string(hash64(as_bytes(values.front()), hash64(as_bytes(target.backend))));
+    }
     if (option.name == kPlainHttp) out_[kPlainKey] = "1";
     if (option.for_haproxy != nullptr) return option.for_haproxy(values);
     std::string out;

@@ -17,6 +17,9 @@
 // redirect keeps the query, and `below` with the route's path and a "|" if the redirect keeps the rest of the path.
 // `lines` counts the lines of a body that has several.
 //
+// The option rate_limit has the form 5/m/ID. Routes with the same ID share a client's count, so that it gains nothing
+// from a service's other hosts or narrower routes.
+//
 // A value that begins with "&?" makes routes.lua choose the route. It has the length of its key, and then the required
 // headers and the value of each route with that key, best match first.
 //

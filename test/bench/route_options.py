@@ -24,6 +24,7 @@ OLD_SHOAL = os.environ.get("OLD_SHOAL_BIN")
 # This is the password "secret" as `htpasswd -B` hashes it, with bcrypt at cost 5. Both proxies can read that format.
 USER = "alice:$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a"
 LOGIN = {"Authorization": "Basic " + base64.b64encode(b"alice:secret").decode()}
+ORIGIN = "https://app.example.com"
 Answer = http.client.HTTPResponse
 
 
@@ -60,6 +61,10 @@ def cases_of(site: Site) -> dict[str, Case]:
         "`compress`, 8 kB of HTML": Case(["compress=true"], {"compress": {}}, headers={"Accept-Encoding": "gzip"},
                                          path="/page", shows=lambda answer, _: answer.headers["Content-Encoding"]),
         "`allow`": Case(["allow=10.0.0.0/8,127.0.0.0/8"], allow),
+        "`rate_limit`": Case(["rate_limit=1000000/s"], {"rateLimit": {"average": 1_000_000, "burst": 1_000_000}}),
+        "`cors`": Case([f"cors={ORIGIN}"], {"headers": {
+            "accessControlAllowOriginList": [ORIGIN], "accessControlAllowCredentials": True, "addVaryHeader": True}},
+            headers={"Origin": ORIGIN}, shows=lambda answer, _: answer.headers["Access-Control-Allow-Origin"]),
         "`auth`, basic": Case(["auth=staff"], {"basicAuth": {"users": [USER]}}, headers=LOGIN,
                               shows=lambda _, bare_status: bare_status == 401),
         "`auth`, forward": Case(["auth=sso"], {"forwardAuth": {"address": auth_url(site),

@@ -26,6 +26,10 @@ constexpr std::uint64_t kH2StreamsMax = 250;
 constexpr std::uint64_t kCachesPerBudget = 32;
 constexpr std::uint64_t kCacheBytesMin = kMebibyte / 2;
 constexpr std::uint64_t kCacheBytesMax = 8 * kMebibyte;
+// An entry of a table for rate_limit was measured at 248 bytes. A full table may take this part of the budget.
+constexpr std::uint64_t kRateEntryBytes = 256;
+constexpr std::uint64_t kRateTablesPerBudget = 64;
+constexpr std::uint64_t kRateEntriesMax = 100'000;
 // HAProxy sets aside about 40 open files for itself, and one for the health check of each server that it starts with.
 constexpr std::uint64_t kOtherOpenFiles = 128;
 constexpr std::uint64_t kInnerConnectionsMax = 2000;
@@ -86,6 +90,10 @@ std::uint64_t MemoryBudget::h2_streams_max() const {
 std::uint64_t MemoryBudget::cache_bytes(std::uint64_t threads) const {
   if (bytes == 0) return kCacheBytesMax;
   return std::clamp(bytes / kCachesPerBudget / std::max<std::uint64_t>(threads, 1), kCacheBytesMin, kCacheBytesMax);
+}
+
+std::uint64_t MemoryBudget::rate_entries() const {
+  return bytes == 0 ? kRateEntriesMax : std::min(bytes / kRateTablesPerBudget / kRateEntryBytes, kRateEntriesMax);
 }
 
 ConnectionLimits ConnectionLimits::within(std::uint64_t maxconn) {

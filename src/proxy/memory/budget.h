@@ -52,6 +52,8 @@ struct MemoryBudget {
   [[nodiscard]] std::uint64_t h2_streams_max() const;
   /// Returns the value for tune.memory.hot-size, which is how much free memory each of HAProxy's threads keeps.
   [[nodiscard]] std::uint64_t cache_bytes(std::uint64_t threads) const;
+  /// Returns how many clients each of the two tables of the option rate_limit may hold.
+  [[nodiscard]] std::uint64_t rate_entries() const;
 };
 
 /// Some requests enter HAProxy a second time, through a socket in proxy.dir, and such a connection counts against

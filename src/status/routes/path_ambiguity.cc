@@ -25,7 +25,7 @@ bool lacks_canonical_form(std::string_view path) {
 bool has_protected_route(std::string_view host, const route::Routes& routes) {
   const std::vector<std::string> hosts = route::hosts_covering(host);
   return std::any_of(routes.begin(), routes.end(), [&hosts](const route::Routes::value_type& row) {
-    return row.second.options.is_protected() &&
+    return !route::protection_id(row.second.options).empty() &&
            std::find(hosts.begin(), hosts.end(), route::host_of(row.first)) != hosts.end();
   });
 }
@@ -55,9 +55,9 @@ bool is_path_ambiguous(std::string_view host_and_path, std::string_view taken, c
     const std::size_t least = is_own_host ? closeness(taken, path) : 0;
     const auto is_evaded = [&](const route::Routes::value_type& row) {
       const auto& [route, target] = row;
-      return route::host_of(route) == wider && route::without_headers(route) == route &&
-             target.options.is_protected() && route::protection_id(target.options) != protection &&
-             closeness(route, path) > least;
+      if (route::host_of(route) != wider || route::without_headers(route) != route) return false;
+      const std::string other = route::protection_id(target.options);
+      return !other.empty() && other != protection && closeness(route, path) > least;
     };
     if (std::any_of(routes.begin(), routes.end(), is_evaded)) return true;
     if (is_own_host) break;

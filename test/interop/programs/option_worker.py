@@ -5,7 +5,8 @@
 
 It appends each complete request to LOG as a line of JSON, and answers with that line. These query parameters change the
 answer: `ms` delays it, `size` pads it, `type` is its content type, `chunked` leaves out its length, and `status`
-replaces it with an empty one that has this status.
+replaces it with an empty one that has this status. `etag` is its ETag, with which the worker compares If-Match and
+If-None-Match letter by letter. `open` adds the headers that open it to every origin.
 
 The path /check makes it an authentication server, which admits the cookie `session=good`."""
 import http.server
@@ -63,6 +64,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.send(int(query["status"]), [], b"")
         headers = [("X-Worker", NAME), ("Content-Type", query.get("type", "application/json")),
                    ("X-Powered-By", "test")]
+        if "open" in query:
+            headers += [("Access-Control-Allow-Origin", "*"), ("Access-Control-Allow-Credentials", "true")]
+        if etag := query.get("etag"):
+            headers.append(("ETag", etag))
+            if self.headers.get("If-Match", etag) != etag:
+                return self.send(412, [], b"")
+            if self.headers.get("If-None-Match", "").removeprefix("W/") == etag.removeprefix("W/"):
+                return self.send(304, headers, b"")
         return self.send(200, headers, seen.encode().ljust(int(query.get("size", 0))), "chunked" in query)
 
     do_CONNECT = do_GET = do_POST = do_PUT = do_OPTIONS = answer

@@ -72,6 +72,12 @@ TEST_CASE("Only the servers of the one backend keep their addresses") {
         "backend next\nserver a x:1");
 }
 
+TEST_CASE("A stick table gets the local peers, unless it has its own") {
+  const std::string others = "\n\n# stick-table\nbackend b\n  stick-table type ip peers mine";
+  CHECK(with_lasting_tables({{"sections", "backend a\n\tstick-table type ip # peers" + others}}).at("sections") ==
+        "backend a\n\tstick-table peers shoal_tables type ip # peers" + others);
+}
+
 TEST_CASE("An `allow` in the frontend skips the user's later request rules, and no others") {
   const std::string allowed = "{ var(txn.shoal_is_allowed) -m found }";
   const auto after_allow = [](const std::string& line) {

@@ -89,8 +89,8 @@ class History {
   static constexpr std::array<const char*, 6> kRoutes = {"a.com", "a.com/x", "a.com/x/y", "b.com", "b.com/x", "c.com"};
 
   Declaration any_declaration() {
-    constexpr std::array<const char*, 8> kOptions = {
-        "", "", "auth=a", "2.auth=a", "2.auth=a", "plain_http=true", "max_body=1K", "2.timeout=5s"};
+    constexpr std::array<const char*, 9> kOptions = {
+        "", "", "auth=a", "2.auth=a", "2.auth=a", "plain_http=true", "max_body=1K", "2.timeout=5s", "2.rate_limit=5/m"};
     const std::size_t first = rng_.below(kRoutes.size());
     const std::size_t second = (first + 1 + rng_.below(kRoutes.size() - 1)) % kRoutes.size();
     const bool strips = rng_.one_in(5);

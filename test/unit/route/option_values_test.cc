@@ -38,6 +38,18 @@ TEST_CASE("Values are accepted as people write them") {
   CHECK(normal_form(kRequestHeader, "X-A :  b, c: d ") == "X-A:b, c: d");
   CHECK(normal_form(kSticky, "Yes") == "true");
   CHECK(normal_form(kMatch, "prefix") == kOff);
+  CHECK(normal_form(kRateLimit, "05/m") == "5/m");
+  CHECK(normal_form(kCors, "HTTPS://App.test:443/, http://[::1]:3000 capacitor://localhost,http://a.test:443,*") ==
+        "*,capacitor://localhost,http://[::1]:3000,http://a.test:443,https://app.test");
+}
+
+TEST_CASE("A rate or an origin that HAProxy could misread is refused") {
+  for (const char* rate : {"5", "0/s", "-1/s", "1.5/s", "5/h", "5/m/1", "/m", "1000001/s", "4294967297/s"})
+    CHECK(test::contains(normal_form(kRateLimit, rate), "as in 10/s or 5/m"));
+  for (const char* origin : {"a.test", "null", "true", "https://", "https://a.test/x", "https://a|b", "https://a&b",
+                             "https://u@a.test", "https://a.test:", "https://a.test:65536", "http://[", "://a.test"})
+    CHECK(test::contains(normal_form(kCors, origin), "is not an origin"));
+  CHECK(test::contains(normal_form(kCors, "https://*.a.test"), "list each origin"));
 }
 
 TEST_CASE("A wrong value is refused with a fix") {

@@ -157,6 +157,26 @@ def test_compress_applies_to_one_route_and_spares_streams(scene):
     check(proxy.log.count("size=20000&type=text/html") == 1, "a request is logged twice")
 
 
+@test()
+def test_the_etag_of_a_compressed_response_works_in_conditional_requests(scene):
+    proxy = Proxy(scene)
+    serving(scene, proxy, "web", APP, options=["compress=true"])
+
+    def ask(method, etag, **headers):
+        connection = proxy.client.connect(APP)
+        connection.request(method, f"/?size=20000&etag={etag}", headers={"Host": APP, **dict(GZIP), **{
+            name.replace("_", "-"): value for name, value in headers.items()}})
+        answer = connection.getresponse()
+        return answer.status, answer.getheader("ETag")
+    for own in ('"v1"', 'W/"v1"'):
+        tag = ask("GET", own)[1]
+        check(tag.startswith("W/"), f"the compressed response has the strong tag {tag}")
+        check(ask("PUT", own, If_Match=tag)[0] == 200, f"{tag} does not match the worker's {own}")
+        check(ask("PUT", '"v2"', If_Match=tag)[0] == 412, f"{tag} matches a newer version")
+        check(ask("GET", own, If_None_Match=tag) == (304, tag), f"{tag} is not confirmed")
+    check(ask("GET", '"v1"', Accept_Encoding="identity") == (200, '"v1"'), "an uncompressed response has another tag")
+
+
 @test(seconds=120)
 def test_sticky_keeps_a_client_across_proxies_and_reloads_and_only_on_its_route(scene):
     scene.key = base64.b64encode(KEY).decode()

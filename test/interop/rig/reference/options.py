@@ -76,6 +76,8 @@ OPTIONS = {
     "compress": Option(["compress=true"], lambda front: response_header(front, "content-encoding") == "gzip",
                        [("Accept-Encoding", "gzip")]),
     "allow": Option(["allow=127.0.0.1/32"], refuses_another_address),
+    "rate_limit": Option(["rate_limit=9999/s"], lambda front: lists(front, "rate_limit")),
+    "cors": Option(["cors=*"], lambda front: response_header(front, "access-control-allow-origin") == "*"),
     "basic_auth": Option(["auth=basic"], lambda front: status_without(front, CREDENTIALS) == 401, [CREDENTIALS]),
     "forward_auth": Option(["auth=forward"], lambda front: (status_without(front, CREDENTIALS) == 401 and
                                                             request_header(front, "x-user") == USER), [CREDENTIALS]),
@@ -122,9 +124,10 @@ class ShoalWithOptions(Shoal):
         return {**settings, "route": [*settings["route"], *routes], "route_option": words}
 
 
-def with_all_options(scene, site):
+def with_all_options(scene, site, proxy=ShoalWithOptions):
     """Starts two proxies that have every option between them. A route has only one kind of authentication, and a task's
     routes and options have a limited length."""
-    left_out = {"basic": ("forward_auth", "match", "redirect_from"), "forward": ("basic_auth", "redirect", "respond")}
-    return [ShoalWithOptions(scene, site, f"all-{kind}", [name for name in OPTIONS if name not in names])
+    left_out = {"basic": ("forward_auth", "match", "redirect_from", "cors"),
+                "forward": ("basic_auth", "redirect", "respond", "rate_limit")}
+    return [proxy(scene, site, f"all-{kind}", [name for name in OPTIONS if name not in names])
             for kind, names in left_out.items()]
