@@ -108,7 +108,7 @@ void find_refusals(const TaskReport& report, const admin::TaskStatus& task, Inst
       if (report.own.registered == admin::Registered::kYes && !sidecar.by_operator) finding.matters = kKeyMayServe;
       if (row.state == admin::ServerState::kRefused) finding.severity = admin::kError;
       // A HAProxy that is away may be stopping, which only its own sidecar can tell.
-      const bool is_sidecars_matter = sidecar.proxies_up == 0 && row.state != admin::ServerState::kRefused;
+      const bool is_sidecars_matter = sidecar.proxies_up == 0 && sidecar.reason != announce::Reason::kFix;
       if (sidecar.by_operator || is_sidecars_matter) finding.severity = admin::kInfo;
       finding.intended = sidecar.by_operator;
       finding.is_about_phrase = true;

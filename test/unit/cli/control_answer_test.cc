@@ -176,7 +176,7 @@ TEST_CASE("A service without servers is listed with its verdict, unless the filt
   const std::vector<admin::Service> services = {{"shop", admin::Verdict::kDown, "it has no task", "", 3000}, {"web"}};
   const std::string table = "\nSERVICE  VERDICT  FOR  WHY\nshop     down     3s   it has no task\n";
   CHECK(tell_servers(all, services, {}, "", {}).out == servers_text(all) + table);
-  CHECK(tell_servers(all, services, {}, "sh*", {}).out == servers_text({}) + table);
+  CHECK(tell_servers(all, services, {}, "shop*", {}).out == servers_text({}) + table);
   CHECK(tell_servers(all, services, {}, "web", {}).out == servers_text(all));
 }
 
