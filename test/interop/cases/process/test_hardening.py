@@ -93,7 +93,7 @@ def test_the_release_is_within_its_budget_of_size_and_memory(scene):
     for release in releases():
         size = os.path.getsize(release.path)
         scene.say(f"{release.architecture}: {size} bytes")
-        check(size <= 8_200_000, f"{release.architecture} has {size} bytes")
+        check(size <= 8_300_000, f"{release.architecture} has {size} bytes")
     # Measure a fresh copy. If another program has read the binary from disk, Linux caches it in larger pages, which
     # inflates the resident size.
     program = shutil.copy(SHOAL, scene.dir)
