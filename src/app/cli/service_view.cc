@@ -46,7 +46,9 @@ Result<ServiceView> ask_service_view(Client& client) {
   Result<std::vector<admin::Server>> servers = client.ask<std::vector<admin::Server>>(request::kServers);
   if (!servers.ok()) return servers.error();
   ServiceView view{std::move(servers.value()), ask_services(client), {}};
-  if (view.services.sidecars.size() + view.services.unasked.size() > 1) add_up_sidecars(client, view);
+  // A task without gossip knows the sidecars' names, but lists only its own servers.
+  const bool asks_sidecars = client.has_observer || !view.services.sidecars.empty();
+  if (asks_sidecars && view.services.sidecars.size() + view.services.unasked.size() > 1) add_up_sidecars(client, view);
   // A row lacks its tags if they did not fit into the sidecar's answer, or if a task reports on itself.
   const auto lacks_tags = [](const admin::Server& server) { return !server.tags && !server.node.empty(); };
   if (std::any_of(view.servers.begin(), view.servers.end(), lacks_tags)) {

@@ -84,7 +84,7 @@ cli::Outcome explain_url(const std::string& name, Client& client, const ServiceV
   if (answer.verdict) {
     const std::optional<admin::RouteRow>& row = answer.verdict->route;
     has_route = row && !(may_mean_task && row->route == route::kAnyHost);
-    if (const admin::Service* const service = row ? view.services.find(row->backend) : nullptr) {
+    if (const admin::Service* const service = view.services.find(row ? row->backend : url.host)) {
       answer.verdict->service = *service;
     }
     out.out = cli::url_verdict_text(*answer.verdict, client.format);

@@ -71,7 +71,7 @@ inline cli::Outcome ask(const Options& options, Client& client) {
     // A backend is often named after its host, and the explanation of a host has the verdict too.
     if (service == nullptr || options.name.find('.') != std::string::npos) {
       cli::Outcome of_url = explain_url(options.name, client, view.value());
-      if (service == nullptr || of_url.exit_code == 0) return of_url;
+      if (service == nullptr || !of_url.out.empty()) return of_url;
     }
     return cli::tell_service(*service, view->servers, client.format);
   }

@@ -105,7 +105,7 @@ def test_a_key_in_etcd_that_says_draining_is_out_by_hand_for_as_long_as_it_says_
     check(stage.status()["tasks"] == 1 and stage.status()["proxies"][0]["by_hand"] == 1, stage.status())
     # Ignore the advice about this test's minimal haproxy.cfg.
     found = [f for f in findings(stage.proxy) if "haproxy" not in f["about"].lower()]
-    check([f["intended"] for f in found] == [True], found)
+    check([f["intended"] for f in found] == [True, True], found)
 
 
 @test(seconds=90)
@@ -137,7 +137,8 @@ def test_explain_gives_a_reason_for_each_task_that_does_not_serve_and_doctor_agr
     scene.task(proxy, "closed", more={"task": {"advertise_port": free_port()}})
     wait_state(proxy, "closed", "refused")
     found = {f["about"]: f["severity"] for f in faults(proxy)}
-    check(found == {"ill": "warning", "down": "warning", "stopped": "warning", "closed": "error"}, found)
+    check(found == {"ill": "warning", "down": "warning", "stopped": "warning", "closed": "error",
+                    f"the service {POOL}": "error"}, found)
     numbers = told(proxy, "status")["sidecar"]["proxies"][0]
     check((numbers["in_rotation"], numbers["missing"], numbers["by_hand"]) == (0, 2, 0), numbers)
 

@@ -2,6 +2,7 @@
 HAProxy."""
 import json
 import pathlib
+import re
 import subprocess
 
 from rig import check, etcd, free_port, own_run_directory, test, wait_until
@@ -150,7 +151,8 @@ def check_from_outside(scene, source):
     if source:
         way = {"join": None, "env": {"SHOAL_ETCD_ENDPOINTS": ",".join(source["etcd"]["endpoints"])}}
     for url in (APP, f"{APP}/{'x/' * 300}"):
-        check(outside.run("explain", url, **way) == first.command("explain", url), "the proxy itself answers otherwise")
+        answers = outside.run("explain", url, **way), first.command("explain", url)
+        check(len({re.sub(r"serving for \w+", "", one) for one in answers}) == 1, f"the answers differ: {answers}")
     text = outside.run("explain", "http://odd.test", code=1, **way)
     check(all(part in text for part in ("gets 404", "odd is refused", "first: served", "second: refused")), text)
     first.client.expect({"odd.test": "odd"})

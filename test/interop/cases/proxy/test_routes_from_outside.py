@@ -56,7 +56,7 @@ def check_two_proxies(scene, source):
     for words in (["routes"], ["routes", "-o", "json"], ["routes", f"https://{APP}/x"]):
         check(outside.run(*words) == first.command(*words), f"{words} differs from the proxy's own answer")
     outside.run("routes", "other.test", code=1, says=["no route matches"])
-    empty = [finding["node"] for finding in outside.findings(1) if finding["about"] == OLD]
+    empty = [finding["node"] for finding in outside.findings(1) if OLD in finding["fix"]]
     check(empty == ["first", "second"], f"the empty route is reported by {empty}")
     outside.run("doctor", code=1, says=["it has no task", "from    first", "from    second", "2 of 2"])
 
