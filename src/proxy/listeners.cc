@@ -108,6 +108,8 @@ bool may_connect_to(const haproxy::Configuration& config, std::uint16_t port) {
   for (const haproxy::ConfigSection& section : config.sections()) {
     for (const haproxy::ConfigLine& line : section.lines) {
       if (line.starts_with("bind") || line.starts_with("stats socket")) continue;
+      // In a `peers` section, a server without an address stands for that section's own `bind`.
+      if (line.starts_with("server") && line.word(2).empty()) continue;
       const bool is_template = line.starts_with("server-template");
       if ((is_template || line.starts_with("server")) && !has_fixed_port(line.word(is_template ? 3 : 2))) return true;
       const bool is_computed = line.mentions("set-dst-port") || line.starts_with("option transparent");
