@@ -66,9 +66,9 @@ tests:
       - {series: 'shoal_service_verdict{instance="a",backend="restarts",verdict="down"}', values: _x10 1 stale}
       - {series: 'shoal_service_verdict{instance="a",backend="maintained",verdict="maintenance"}', values: 1x40}
       - series: 'shoal_service_verdict{instance="a",backend="flaps",verdict="down"}'
-        values: 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale
+        values: 1 stale _x6 1 stale _x6 1 stale _x6 1 stale
       - series: 'shoal_service_verdict{instance="a",backend="flaps",verdict="degraded"}'
-        values: _ 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale
+        values: _ 1x6 stale 1x6 stale 1x6 stale
     promql_expr_test:
       - expr: count by (alertname, backend) (count_over_time(ALERTS{alertstate="firing"}[10m]))
         eval_time: 10m
