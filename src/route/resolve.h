@@ -18,7 +18,7 @@
 
 namespace shoal::route {
 
-/// A Group names routes that affect no route outside of it, and are affected by none. No value stands for all routes.
+/// A Group names routes that affect no route outside of it, and are affected by none. nullopt means all routes.
 using Group = std::optional<Names>;
 
 /// Returns the group of these routes, which need not exist, and of the routes of these backends. Routes affect each

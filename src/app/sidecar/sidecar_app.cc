@@ -118,9 +118,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
             [this] { tell_core([](auto& core, Instant now, auto& out) { core.recheck(now, out); }); }),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
-                 [](const announce::Steering&) {
-                   return Error{0, "this is a sidecar"};
-                 }),
+                 [](const announce::Steering&) { return Error{0, "this is a sidecar"}; }),
         own_tags_(loop_, gossip_, control_.shares(), stop_),
         pool_file_(loop_, log_),
         streams_(loop_, config.haproxy.sockets,
@@ -238,8 +236,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     view_.set_trust(gossip_.trust());
     if (gossip_.trust() != nullptr) follow_token_holders(*gossip_.trust());
     if (etcd_ != nullptr) etcd_->start(*core_, control_, fate_.mark(), routing_.get());
-    failures_ = std::make_unique<FailureNotifier>(
-        loop_, gossip_, etcd_.get(), *core_, [this](std::string_view node, auto news) { tell_notice(node, news); });
+    failures_ = std::make_unique<FailureNotifier>(loop_, gossip_, etcd_.get(), *core_,
+                                              [this](std::string_view node, auto news) { tell_notice(node, news); });
     start_gate_ = std::make_unique<StartGateDriver>(
         loop_, config_, StartGateDriver::Sources{*core_, gossip_, etcd_.get(), config_writer_, control_.servers_api()});
     view_.set_start_gate(start_gate_.get());
@@ -720,8 +718,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   ReloadHints reload_hints_;
   reactor::ConnectProbes probes_;
   reactor::HangUps lifelines_;
-  std::unique_ptr<SilenceMonitor> silence_;      // From `start` on.
-  std::unique_ptr<HangProbes> hangs_;            // From `start` on.
+  std::unique_ptr<SilenceMonitor> silence_;    // From `start` on.
+  std::unique_ptr<HangProbes> hangs_;          // From `start` on.
   std::unique_ptr<StartGateDriver> start_gate_;  // From `start` on.
   std::unique_ptr<CookieSecret> cookie_secret_;
   std::unique_ptr<FailureNotifier> failures_;  // From `start` until the end of the stop.

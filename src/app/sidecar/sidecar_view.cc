@@ -164,7 +164,7 @@ bool SidecarView::is_stopping_with_haproxy() const {
 
 admin::Services SidecarView::judge(Instant now, const std::vector<admin::Server>& rows) const {
   if (is_stopping_with_haproxy()) return admin::summarized({});
-  // A verdict costs some microseconds for each route and task, so this keeps the unasked ones below 1% of a core.
+  // Judging visits every route and task, so a larger fleet is judged less often unless somebody asks.
   constexpr Duration kPausePerRow = 1ms;
   const admin::RouteList all = routing_ != nullptr ? routing_->list() : admin::RouteList{};
   next_verdict_at_ = now + kPausePerRow * static_cast<int>(all.routes.size() + core_->registry().size());

@@ -102,7 +102,7 @@ ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_v
   if (owners.empty()) {
     if (std::optional<ResolvedTask> task = task_of_unit(name, alive)) return *task;
     const auto is_of_unit = [name](std::string_view node) { return config::is_unit_of_node(name, node); };
-    // The caller reports that this task does not run.
+    // Return the unit's last task, so that the caller can say that it has stopped instead of that it is unknown.
     const auto former = std::find_if(nodes.rbegin(), nodes.rend(), is_of_unit);
     return former != nodes.rend() ? ResolvedTask{std::string(*former), 200, {}} : unknown_task(name, nodes, servers);
   }

@@ -16,7 +16,7 @@ class ErrorSpell {
  public:
   enum class Level : std::uint8_t { kNone, kSome, kAll };  // This says how many of the requests fail.
 
-  /// Adds the requests that have ended since the last call. Those whose clients have given up are neither kind.
+  /// Adds the requests that have ended since the last call. Leave out those whose clients have given up.
   void add(Instant now, std::uint64_t successes, std::uint64_t failures);
 
   [[nodiscard]] Level level(Instant now) const;

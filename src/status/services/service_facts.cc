@@ -73,7 +73,7 @@ class Gatherer {
           haproxy.reader().foreign_servers(name) > 0 && haproxy.meter().servers_of(name).value_or(0) > 0;
       const bool needs_tasks = watched.has_routes ? watched.routes_down > 0 : watched.is_for_tasks;
       draft.facts.needs_tasks = draft.facts.needs_tasks || (needs_tasks && !has_static_server);
-      // Without a route, no client reaches a proxy's backend. It is listed only while a task wants that.
+      // No client reaches a proxy's backend that has no route, so such a backend is listed only if it has a task.
       const bool has_clients = core_.options().is_proxy ? watched.has_routes : needs_tasks || has_static_server;
       draft.is_listed = draft.is_listed || has_clients;
     }
