@@ -330,7 +330,7 @@ def check_facts(tidy, path, text, facts):
         for cited in re.findall(f"{before} {several}", text):
             for number in re.findall(r"\d+(?:\.\d+)?", cited):
                 if number not in facts[kind]:
-                    tidy.breach(path, 1, f"docs/internals/gossip-protocol.md has no {kind} {number}")
+                    tidy.breach(path, 1, f"src/swim/gossip-protocol.md has no {kind} {number}")
 
 
 def facts_of(document):
@@ -343,7 +343,7 @@ def main(root):
     paths = list(tidy.files())
     documents = {os.path.basename(p) for p in paths if p.endswith(".md")}
     builds = {p: tidy.read(p) for p in paths if os.path.basename(p) == "meson.build"}
-    facts = facts_of(tidy.read("docs/internals/gossip-protocol.md"))
+    facts = facts_of(tidy.read("src/swim/gossip-protocol.md"))
     for path in paths:
         text = tidy.read(path)
         check_blanks(tidy, path, text)

@@ -18,7 +18,7 @@ def functions(head, count):
 
 def notes_about(sources):
     """Returns tidy.py's exit status and its notes for a tree with these files below src/."""
-    files = {"docs/internals/gossip-protocol.md": "", "meson.build": f"{list(sources)}\n",
+    files = {"src/swim/gossip-protocol.md": "", "meson.build": f"{list(sources)}\n",
              **{f"src/{name}": text for name, text in sources.items()}}
     with tempfile.TemporaryDirectory() as root, contextlib.redirect_stdout(io.StringIO()) as output:
         for name, text in files.items():

@@ -28,7 +28,7 @@ OTHER_VARIABLES = {"SHOAL_PORT", "SHOAL_ADDR", "SHOAL_LISTENER_FD", "SHOAL_SUPER
 def documents():
     """Their paths below the repository's root."""
     found = ["README.md", "CONTRIBUTING.md"]
-    for pattern in ("docs/**/*.md", "packaging/**/README.md"):
+    for pattern in ("docs/**/*.md", "packaging/**/README.md", "proto/*.md", "src/**/*.md"):
         found += sorted(glob.glob(pattern, root_dir=ROOT, recursive=True))
     return found
 
