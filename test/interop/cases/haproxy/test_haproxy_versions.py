@@ -1,4 +1,4 @@
-"""Tests the installed HAProxy against each row of the version table in docs/reference/haproxy-versions.md."""
+"""Tests the installed HAProxy against each row of the version table in docs/reference/haproxy-configuration.md."""
 import contextlib
 import os
 import pathlib
@@ -11,14 +11,14 @@ from haproxy_answers import version
 from rig import POOL, ROOT, HAProxy, Skip, check, http_get, runtime, test, wait_until
 from rig.haproxy.reloads import ReloadedHAProxy
 
-TABLE_HEAD = "| asked of HAProxy |"
+TABLE_HEAD = "| behaviour of HAProxy |"
 
 
 def table():
     """Parses the manual's table into {row title: {HAProxy version: documented behaviour}}."""
-    with open(os.path.join(ROOT, "docs", "reference", "haproxy-versions.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs", "reference", "haproxy-configuration.md"), encoding="utf-8") as f:
         rows = f.read().partition(TABLE_HEAD)[2].partition("\n\n")[0].splitlines()
-    check(rows, "haproxy-versions.md has no such table")
+    check(rows, "haproxy-configuration.md has no such table")
     versions = [cell.strip() for cell in rows[0].strip("|").split("|")]
     answers = {}
     for row in rows[2:]:
@@ -42,7 +42,7 @@ class QuestionedHAProxy:
     def delete_with_an_idle_connection(self):
         """Returns how `del server` handles a server with an idle connection. The server must first enter maintenance,
         which closes its idle connections. To get an idle connection anyway, a request is kept in flight and finishes
-        only during the maintenance. Since 3.3, HAProxy closes that connection too, and the result is "none stays"."""
+        only during the maintenance. Since 3.3, HAProxy closes that connection too: it is "already closed"."""
         with KeptConnections() as worker, socket.create_connection(("127.0.0.1", self.haproxy.http_port), 5) as client:
             self.add("idle", worker.port, "pool-max-conn 10 pool-purge-delay 60s")
             self.haproxy.tell(f"enable server {POOL}/idle")
@@ -55,7 +55,7 @@ class QuestionedHAProxy:
             wait_until(lambda: self.column("idle", "idle_conn_cur") == "1" or worker.has_ended, 5,
                        "an idle or closed connection")
             if worker.has_ended:
-                return "none stays"
+                return "already closed"
             return "done" if "deleted" in self.haproxy.tell(f"del server {POOL}/idle") else "refused"
 
     def column(self, name, column):
@@ -72,9 +72,9 @@ class QuestionedHAProxy:
             self.haproxy.tell(f"disable server {POOL}/reused")
             return "yes" if worker.connections == 1 else "no"
 
-    def taken(self, option):
+    def accepts(self, option):
         said = self.add(f"with-{option.split()[0]}", 1, option)
-        return "taken" if "registered" in said else "refused"
+        return "accepted" if "registered" in said else "refused"
 
     def session_with_the_worker(self):
         haproxy = ReloadedHAProxy(self.scene, "reload on the master CLI", name="with-master").start()
@@ -141,9 +141,9 @@ class KeptConnections:
 QUESTIONS = {
     "`del server` with an idle connection": QuestionedHAProxy.delete_with_an_idle_connection,
     "connections reused without `pool-max-conn`": QuestionedHAProxy.reuse_without_a_pool_option,
-    "`cookie` on `add server`": lambda stage: stage.taken("cookie c"),
-    "`init-state` on `add server`": lambda stage: stage.taken("check init-state down"),
-    "worker sessions over the master's socket": QuestionedHAProxy.session_with_the_worker,
+    "`cookie` on `add server`": lambda stage: stage.accepts("cookie c"),
+    "`init-state` on `add server`": lambda stage: stage.accepts("check init-state down"),
+    "`@@1` on the master's socket": QuestionedHAProxy.session_with_the_worker,
     "`haproxy -c` confirms validity": QuestionedHAProxy.says_that_a_file_is_valid,
     "default `balance`": QuestionedHAProxy.default_balance,
     "`add backend`": QuestionedHAProxy.adds_a_backend,
@@ -160,6 +160,6 @@ def test_the_manuals_table_of_versions_is_what_this_haproxy_does(scene):
     found = {question: ask(stage) for question, ask in QUESTIONS.items()}
     check(runtime(stage.haproxy.socket, "show info"), "HAProxy has ended")
     if not any(minor in answers for answers in written.values()):
-        raise Skip(f"haproxy-versions.md has no column for {minor} yet; it would be: {', '.join(found.values())}")
+        raise Skip(f"haproxy-configuration.md has no column for {minor} yet; it would be: {', '.join(found.values())}")
     wrong = {q: (answers[minor], found[q]) for q, answers in written.items() if answers[minor] != found[q]}
     check(not wrong, f"written and found for HAProxy {minor}: {wrong}")
