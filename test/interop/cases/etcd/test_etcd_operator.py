@@ -98,7 +98,7 @@ RELOAD = f"haproxy -D -f {CONFIG} -p /run/haproxy.pid -sf $(cat /run/haproxy.pid
 
 def manual_section(heading):
     """Returns the text under `heading`, and its code blocks by language, with continued lines joined."""
-    page = documents.text_of("docs/reference/etcd-controller.md")
+    page = documents.text_of("docs/etcd.md")
     section = page.partition(f"## {heading}\n")[2].partition("\n## ")[0]
     return section, {block.language: block.text.replace("\\\n", "") for block in documents.read(section)[0]}
 

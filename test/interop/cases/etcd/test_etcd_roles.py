@@ -1,4 +1,4 @@
-"""Tests the roles of "A role for each service" in docs/reference/etcd-connection.md, with etcd's authentication on."""
+"""Tests the roles of "A role for each service" in docs/reference/etcd.md, with etcd's authentication on."""
 import json
 import subprocess
 
@@ -10,7 +10,7 @@ RULE = f"_shoal:{etcd.PREFIX}:rule/{POOL}"
 
 def create_roles(cluster):
     """Runs the manual's commands, and gives each role a user of the same name. `blog` is a second service."""
-    commands, = (block.text for block in documents.to_run(documents.text_of("docs/reference/etcd-connection.md"))
+    commands, = (block.text for block in documents.to_run(documents.text_of("docs/reference/etcd.md"))
                  if "role add shop" in block.text)
     for line in commands.splitlines():
         cluster.ctl(*line.split()[1:])
