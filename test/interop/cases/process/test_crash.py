@@ -86,7 +86,7 @@ def test_a_crash_dumps_core_and_has_the_documented_exit_code(scene):
     resource.setrlimit(resource.RLIMIT_CORE, (resource.getrlimit(resource.RLIMIT_CORE)[1],) * 2)
     if not dumps_core(scene.run("sleep", ["sleep", "60"]).pid, signal.SIGTRAP):
         raise Skip("this machine writes no core dumps")
-    with open(os.path.join(ROOT, "docs", "reference", "process.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs", "reference", "systemd.md"), encoding="utf-8") as f:
         documented = next(line for line in f if "| a bug in shoal" in line)
     for number in (signal.SIGABRT, signal.SIGSEGV):
         shoal = started_member(scene, number.name)
