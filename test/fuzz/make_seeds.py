@@ -116,6 +116,14 @@ def uncommented(example: str) -> str:
     return "\n".join(lines) + "\n"
 
 
+def setting_examples(root: pathlib.Path) -> dict[str, str]:
+    """Maps the key of each setting to its example, as TOML."""
+    table = (root / "src" / "config" / "settings_table.cc").read_text(encoding="utf-8")
+    rows = [re.match(r'(?s)([\w.]+)".*?\.example = ((?:"(?:\\.|[^"\\])*"\s*)+)', row)
+            for row in table.split('{.key = "')[1:]]
+    return {row[1]: re.sub(r'(?<!\\)"\s*', "", row[2]).replace('\\"', '"') for row in rows if row}
+
+
 def dictionary(words) -> str:
     """In libFuzzer's form."""
     def line(word: bytes) -> str:
@@ -145,9 +153,10 @@ REGEXP = [("^web-[0-9]+$", "web-17"), ("(?i)[^\\W\\d]+(a|b){2,3}?\\b", "xAB"),
 
 def dictionaries(root: pathlib.Path) -> dict:
     fields = [text for text in texts(root, "wire") if re.fullmatch(r"[A-Z][A-Za-z]{1,15}", text)]
-    example = (root / "shoal.toml.example").read_text(encoding="utf-8")
-    keys = re.findall(r"^#?([a-z_]+) = ", example, re.M)
-    settings = re.findall(r"^#?([a-z_]+ = .*)$", example, re.M) + re.findall(r"^(\[.*\])$", example, re.M)
+    examples = setting_examples(root)
+    keys = [key.rpartition(".")[2] for key in examples]
+    settings = [f"{key} = {example}" for key, example in zip(keys, examples.values())]
+    settings += [f"[{key.rpartition('.')[0]}]" for key in examples if "." in key]
     settings += ["SHOAL_" + key.upper() for key in keys] + ["--" + key.replace("_", "-") for key in keys] + TOML
     return {
         "gossip": [bytes([0xA0 + len(text)]) + text.encode() for text in fields] + MSGPACK,
@@ -339,6 +348,9 @@ def main(root: pathlib.Path, out: pathlib.Path) -> None:
     seeds.add("config_reader", "packaged", (root / "packaging" / "haproxy.cfg").read_bytes())
     seeds.add("environment_file", "some", b"# One\nA=b c \nB = 'x\ny' \"z\\$\"\r\nexport C=\\\n1\n")
     seeds.add("settings", "example", uncommented(example).encode())
+    # TOML does not allow haproxy.backend to be both a text and the table of backends.
+    seeds.add("settings", "all", "".join(f"{key} = {value}\n" for key, value in setting_examples(root).items()
+                                         if key != "haproxy.backend").encode())
     task = (root / "test" / "fuzz" / "seeds" / "settings" / "task.toml").read_text(encoding="utf-8")
     seeds.add("settings", "utf16", task.split("#environment")[0].encode("utf-16"))
     seeds.add("settings", "pasted", task.replace(" = ", "\u00a0= ").replace(' "', " \u201c").encode())

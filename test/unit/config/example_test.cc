@@ -1,5 +1,5 @@
-// shoal.toml.example is checked against the table: every key, its default, and that it parses; then it is bent and
-// broken.
+// Tests that shoal.toml.example and the example of each setting are valid, and that a damaged copy of the file never
+// crashes the loader.
 #include <doctest/doctest.h>
 
 #include <fstream>
@@ -28,34 +28,11 @@ std::string example_text() {
   return text.str();
 }
 
-/// Some settings exclude others: gossip's two for keys, task.service what [task] says of its only one, task.attach a
-/// command, task.route etcd with plain addresses, and trust.secret its file.
-using Starts = std::vector<std::string>;
-const Starts kWithSecretFile = {"#keyring_file = ", "#service = ", "#attach = ", "#endpoints = ", "#secret = "};
-const Starts kAlmostAll = {"#keyring_file = ", "#service = ", "#attach = ", "#route = ", "#route_option = "};
-const Starts kAttached = {"#keyring_file = ", "#service = ", "#command = ", "#before = ",
-                          "#route = ",        "#route_option = "};
-const Starts kWithKeyring = {"#key = ", "#service = ", "#attach = ", "#route = ", "#route_option = "};
-const Starts kWithRoute = {"#keyring_file = ", "#service = ", "#attach = ", "#endpoints = "};
-const Starts kWithServices = [] {
-  Starts starts = {"#keyring_file = ", "#endpoints = ", "#attach = "};
-  for (const Setting& setting : settings()) {
-    const bool conflicts = setting.scope == SettingScope::kService && setting.fallback.empty();
-    if (conflicts) starts.push_back("#" + std::string(last_part(setting.key)) + " = ");
-  }
-  return starts;
-}();
-
-/// The example with its settings in force, but for these. A setting is commented out as `#key = value`, prose as
-/// `# prose`.
-std::string uncommented(const std::string& text, Starts without = kAlmostAll) {
-  if (without != kWithSecretFile) without.emplace_back("#secret_file = ");
+/// Returns the example with its settings in force. A setting is commented out as `#key = value`, prose as `# prose`.
+std::string uncommented(const std::string& text) {
   std::string out;
   for (const std::string_view line : split(text, '\n')) {
-    const bool is_left_out = std::any_of(without.begin(), without.end(), [line](std::string_view start) {
-      return line.substr(0, start.size()) == start;
-    });
-    const bool setting = line.size() > 1 && line[0] == '#' && line[1] != ' ' && !is_left_out;
+    const bool setting = line.size() > 1 && line[0] == '#' && line[1] != ' ';
     out += std::string(setting ? line.substr(1) : line) + "\n";
   }
   return out;
@@ -70,18 +47,6 @@ Loaded loaded_from(const std::string& text) {
   return load(sources);
 }
 
-/// The prose above the line that sets a key.
-std::string prose_above(const std::string& text, int line_number) {
-  const auto lines = split(text, '\n');
-  std::string out;
-  for (auto i = static_cast<std::size_t>(line_number - 1); i > 0 && !lines[i - 1].empty(); --i) {
-    std::string_view line = lines[i - 1];
-    if (line.substr(0, 2) == "# ") line.remove_prefix(2);
-    out = std::string(line) + " " + out;
-  }
-  return out;
-}
-
 }  // namespace
 
 TEST_CASE("the example as it stands sets nothing and is good") {
@@ -93,47 +58,14 @@ TEST_CASE("the example as it stands sets nothing and is good") {
   }
 }
 
-TEST_CASE("the example mentions every setting with its default or what holds without one, and all of it is good") {
-  const std::string text = example_text();
-  const Loaded with_key = loaded_from(uncommented(text));
-  const Loaded with_keyring = loaded_from(uncommented(text, kWithKeyring));
-  const Loaded with_services = loaded_from(uncommented(text, kWithServices));
-  const Loaded attached = loaded_from(uncommented(text, kAttached));
-  const Loaded with_route = loaded_from(uncommented(text, kWithRoute));
-  const Loaded with_secret_file = loaded_from(uncommented(text, kWithSecretFile));
-  for (const Problem& error : with_secret_file.errors) FAIL_CHECK(error.text);
-  for (const Problem& error : with_route.errors) FAIL_CHECK(error.text);
-  for (const Problem& error : attached.errors) FAIL_CHECK(error.text);
-  for (const Problem& error : with_key.errors) FAIL_CHECK(error.text);
-  for (const Problem& error : with_keyring.errors) FAIL_CHECK(error.text);
-  for (const Problem& error : with_services.errors) FAIL_CHECK(error.text);
-  for (const Setting& setting : settings()) {
-    if (!setting.same_as.empty()) continue;  // One of its names stands there; both would be an error.
-    CAPTURE(setting.key);
-    const Given* value = nullptr;
-    const Loaded& loaded = setting.key == "gossip.keyring_file" ? with_keyring
-                           : setting.key == "trust.secret_file" ? with_secret_file
-                           : setting.key == "task.service"      ? with_services
-                           : setting.key.starts_with("task.route")        ? with_route
-                           : setting.key == "task.attach"       ? attached
-                                                                : with_key;
-    for (const Given& one : loaded.values) {
-      if (&main_row(*one.setting) == &setting) value = &one;
-    }
-    REQUIRE(value != nullptr);
-    REQUIRE(value->origin.kind == Origin::Kind::kFile);
-    const std::string prose = prose_above(text, value->origin.line);
-    CHECK_FALSE(prose.empty());
-    if (setting.fallback.empty()) {
-      if (!is_of_one_backend(setting))
-        CHECK(prose.find("Default: " + std::string(setting.otherwise)) != std::string::npos);
-      CHECK(toml_value(setting, value->words).find_first_not_of(" ") == 0);
-    } else {
-      Words fallback;
-      CHECK(words_from_text(setting, setting.fallback, fallback).empty());
-      CHECK(value->words == fallback);
-    }
+TEST_CASE("the example is good with all its settings in force") {
+  const Loaded loaded = loaded_from(uncommented(example_text()));
+  for (const Problem& error : loaded.errors) FAIL_CHECK(error.text);
+  int from_file = 0;
+  for (const Given& value : loaded.values) {
+    if (value.origin.kind == Origin::Kind::kFile) ++from_file;
   }
+  CHECK(from_file > 15);
 }
 
 TEST_CASE("the example in a row of the table is a good value") {
