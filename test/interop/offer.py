@@ -1,14 +1,14 @@
 #!/usr/bin/python3
 """Records the public interface of a shoal release as JSON, so that later versions can be checked for compatibility.
 
-    SHOAL_BIN=PROGRAM offer.py LOG.MD > test/vectors/released/COMMIT.json
+    SHOAL_BIN=PROGRAM offer.py > test/vectors/released/COMMIT.json
 
-PROGRAM is the released executable, which test/setup/last-release builds. LOG.MD is that commit's docs/reference/log.md,
-and its metrics.md must be in the same directory.
+PROGRAM is the released executable. Run the script in a checkout of the same commit, because it takes the log's events
+from the source, and the metrics from docs/reference/metrics.md.
 
-Everything else is recorded by running the program: its settings, help and
-exit codes, and the responses of live tasks and sidecars. Each file is written once, at the time of its release. The
-script needs HAProxy, etcd, lego and Pebble, and permission to create a network namespace.
+Everything else is recorded by running the program: its settings, help and exit codes, and the responses of live tasks
+and sidecars. Each file is written once, at the time of its release. The script needs HAProxy, etcd, lego and Pebble,
+and permission to create a network namespace.
 
 test_released.py runs the same commands against the current program, and reports what is missing."""
 import functools
@@ -313,9 +313,29 @@ def in_own_scene(record):
         scene.close(remove=True)
 
 
-def main(log_document):
-    with open(log_document, encoding="utf-8") as f:
-        events = sorted(documents.events_of(f.read()))
+def still_logged(events):
+    """Returns those of `events` with which a string in the source begins. An event is known by its first words."""
+    texts = list(documents.sources())
+    return {event for event in events if any(f'"{event}' in text for text in texts)}
+
+
+def events():
+    """Returns the first words of each event that the source logs.
+
+    documents.events_of_the_source() misses an event whose name is not written directly in the call that logs it, so
+    the names from earlier recordings and from the manual come first. A new name ends at a comma or semicolon."""
+    known = documents.events_of(documents.text_of("docs/reference/log.md"))
+    for name in os.listdir(RELEASED):
+        known.update(released(name.removesuffix(".json"))["events"])
+    known = still_logged(known)
+    # A name of one word, such as "worker", does not stand for the longer events that begin with it.
+    starts = tuple(name for name in known if " " in name)
+    new = {event for event in documents.events_of_the_source() if not event.startswith(starts)}
+    return sorted(known | {re.split("[,;] ", event)[0] for event in new})
+
+
+def main():
+    logged = events()
     shares, lease_flags = in_own_scene(offer_shares.shares), in_own_scene(offer_shares.lease_flags)
     proxy = in_own_scene(lambda own: offer_proxy.FullProxy(own).offer())
     options = in_own_scene(lambda own: offer_options.OptionsProxy(own).offer())
@@ -331,8 +351,8 @@ def main(log_document):
             "ends": [{"words": words, "answer": end_of(words, scene.dir)} for words in ENDS],
             "worker": given_to_worker(scene), "answers": answers(Members(scene)),
             "cluster": offer_cluster.FullCluster(scene).steady_offer(),
-            "metrics": offer_cluster.documented_metrics(os.path.join(os.path.dirname(log_document), "metrics.md")),
-            "events": events, "log": log_fields(scene.dir),
+            "metrics": offer_cluster.documented_metrics(os.path.join(ROOT, "docs", "reference", "metrics.md")),
+            "events": logged, "log": log_fields(scene.dir),
         }
     except Failure as failure:
         sys.exit(f"{failure}\n{scene.logs()}")
@@ -344,4 +364,4 @@ def main(log_document):
 
 if __name__ == "__main__":
     drop_for_all_children()
-    main(*sys.argv[1:])
+    main()
