@@ -73,18 +73,17 @@ def rates_of(started: Proxies, loads: dict[str, Load], quick: bool) -> Rates:
             for what, load in loads.items()}
 
 
-def tables(found: Rates) -> list[str]:
-    """Returns a table for each HAProxy. The columns of the other proxies differ only in their ratios."""
-    out = []
+def rate_table(found: Rates) -> str:
+    """Returns one table, in which shoal and the bare HAProxy have a column for each HAProxy that is installed."""
+    titles: dict[type[Proxy], str] = {}
     for shoal, bare in ((proxies.Shoal, proxies.Bare), (proxies.NewShoal, proxies.NewBare)):
-        if proxies.why_not_here(bare):
-            continue
-        kinds = (shoal, bare, proxies.Nginx, proxies.Traefik, proxies.Caddy)
-        rows = [proxies.row(what, {kind: proxies.rates(values, samples.get(shoal)) for kind, values in samples.items()},
-                            kinds) for what, samples in found.items()]
-        out.append(table([f"requests per CPU-second, with HAProxy {proxies.version_of(bare.program)}",
-                          *(kind.title for kind in kinds)], rows))
-    return out
+        if not proxies.why_not_here(bare):
+            version = proxies.version_of(bare.program)
+            titles.update({shoal: f"shoal with HAProxy {version}", bare: f"bare HAProxy {version}"})
+    titles.update({kind: kind.title for kind in (proxies.Nginx, proxies.Traefik, proxies.Caddy)})
+    rows = [proxies.row(what, {kind: proxies.rates(values) for kind, values in samples.items()}, tuple(titles))
+            for what, samples in found.items()]
+    return table(["requests per CPU-second", *titles.values()], rows)
 
 
 def measured(quick: bool) -> list[str]:
@@ -103,4 +102,4 @@ def measured(quick: bool) -> list[str]:
         started = proxies.start_all(proxies.start_site(scene), quick, access_log=True)
         found.update(rates_of(started, {"GET with an access log": Load()}, quick))
     return [table(["", *(kind.title for kind in proxies.KINDS)], [routes, services, at_rest, after_load]),
-            *tables(found)]
+            rate_table(found)]

@@ -2,8 +2,10 @@
 """Tests how test/bench/run computes and writes its results. Measuring is not tested here, because it needs a real
 HAProxy and an idle machine."""
 import os
+import pathlib
 import re
 import runpy
+import shutil
 import sys
 import tempfile
 import unittest
@@ -14,23 +16,25 @@ import etcd_changes  # noqa: E402
 import faults  # noqa: E402
 import figures  # noqa: E402
 import proxies  # noqa: E402
+import request_rates  # noqa: E402
 import ways  # noqa: E402
 
 RUN = runpy.run_path(os.path.join(os.path.dirname(os.path.abspath(__file__)), "run"))
 
 
-def page_with(names):
-    """Writes dummy results for the named benchmarks to a copy of docs/benchmarks.md. Returns the old and new text."""
+def text_of(path):
+    return pathlib.Path(path).read_text(encoding="utf-8")
+
+
+def pages_with(names):
+    """Writes dummy results for the named benchmarks to copies of the two pages. Returns their old and new text."""
     write_parts = RUN["write_parts"]
-    with open(os.path.join(RUN["ROOT"], "docs", "benchmarks.md"), encoding="utf-8") as f:
-        before = f.read()
-    with tempfile.NamedTemporaryFile("w+", suffix=".md", encoding="utf-8") as page:
-        page.write(before)
-        page.flush()
-        with unittest.mock.patch.dict(write_parts.__globals__, PAGE=page.name, machine=lambda: "a machine"):
+    with tempfile.TemporaryDirectory() as folder:
+        copies = {name: shutil.copy(RUN[name], folder) for name in ("PAGE", "FURTHER_PAGE")}
+        before = "".join(map(text_of, copies.values()))
+        with unittest.mock.patch.dict(write_parts.__globals__, **copies, machine=lambda: "a machine"):
             write_parts({name: f"measured: {name}" for name in names}, 0)
-        page.seek(0)
-        return before, page.read()
+        return before, "".join(map(text_of, copies.values()))
 
 
 class Written(unittest.TestCase):
@@ -86,17 +90,17 @@ class Written(unittest.TestCase):
             self.assertRaises(ways.Failure, proxies.answered, bad)
 
     def test_one_part_is_written_with_its_own_machine_and_changes_nothing_else(self):
-        before, after = page_with(["errors"])
+        before, after = pages_with(["errors"])
         title, last_line = "### A server answers 500", "`test/bench/run errors`"
         self.assertEqual(*((text.partition(title)[0], text.partition(last_line)[2]) for text in (before, after)))
         self.assertRegex(after, r"measured: errors\n\n.*a machine")
 
     def test_the_comparison_leaves_the_other_tables_as_they_are(self):
-        before, after = page_with(RUN["COMPARED"])
+        before, after = pages_with(RUN["COMPARED"])
         growth = before[before.index("### From ten to ten thousand"):before.index("`test/bench/run growth`")]
         self.assertIn(growth, after)
         self.assertEqual(after.count("measured: "), len(RUN["COMPARED"]))
-        self.assertEqual(*(text.partition("<!-- end: written by test/bench/run -->")[2] for text in (before, after)))
+        self.assertEqual(*(text.rpartition("<!-- end: written by test/bench/run -->")[2] for text in (before, after)))
 
     def test_a_page_keeps_all_that_is_written_by_hand(self):
         with tempfile.NamedTemporaryFile("w+", suffix=".md") as page:
@@ -105,10 +109,9 @@ class Written(unittest.TestCase):
             page.write("top {}old{} middle {}old{} bottom".format(*marks))
             page.flush()
             write = RUN["write"]
-            write.__globals__["PAGE"] = page.name
             for _ in range(2):
-                write("new")
-                write("news", "sim-results")
+                write(page.name, "new")
+                write(page.name, "news", "sim-results")
             with open(page.name, encoding="utf-8") as f:
                 self.assertEqual(f.read(), "top {}\n\nnew\n\n{} middle {}\n\nnews\n\n{} bottom".format(*marks))
 
@@ -124,19 +127,31 @@ class Written(unittest.TestCase):
         columns = [column for _, _, chosen in RUN["GOSSIP"].values() for column in chosen]
         self.assertEqual([column for column in columns if f"| {column} |" not in printed], [])
 
-    def test_the_real_page_has_the_text_of_its_generator(self):
-        with open(os.path.join(RUN["ROOT"], "docs", "benchmarks.md"), encoding="utf-8") as f:
-            page = f.read()
-        texts = [(part.title, part.words) for part in RUN["PARTS"].values()]
-        texts += [(title, words) for title, words, _ in RUN["GOSSIP"].values()]
-        self.assertEqual([title for title, words in texts if f"### {title}\n\n{RUN['filled'](words)}" not in page], [])
+    def test_the_manual_has_two_digits_of_each_figure(self):
+        table = "| 2.6.12 | 1,000 |\n| --- | --- |\n| 1,234 servers | {} |"
+        self.assertEqual(RUN["rounded"](table.format("104 ms, 1,915 × (3; at most 30.0 s), 1.04, 0.041, 6.0")),
+                         table.format("100 ms, 1,900 × (3; at most 30 s), 1.0, 0.041, 6.0"))
+        page = text_of(RUN["PAGE"])
+        self.assertEqual(RUN["rounded"](page), page)
 
-    def test_the_real_page_has_a_place_for_each_of_both(self):
-        with open(os.path.join(RUN["ROOT"], "docs", "benchmarks.md"), encoding="utf-8") as f:
-            page = f.read()
-        for by in ("test/bench/run", "sim-results"):
-            begin, end = (page.find(f"<!-- {word}: written by {by} -->") for word in ("begin", "end"))
-            self.assertTrue(0 < begin < end, by)
+    def test_the_request_rates_have_a_column_for_each_proxy(self):
+        with unittest.mock.patch.multiple(proxies, version_of=lambda _: "2.6",
+                                          why_not_here=lambda kind: "absent" if kind is proxies.NewBare else ""):
+            table = request_rates.rate_table({"GET": {proxies.Shoal: [1000.0], proxies.Caddy: [500.0]}})
+        self.assertIn("| shoal with HAProxy 2.6 | bare HAProxy 2.6 | nginx | Traefik | Caddy |", table)
+        self.assertIn("| GET | 1,000 | failed | failed | failed | 500 |", table)
+
+    def test_the_real_pages_have_the_text_of_their_generator(self):
+        texts = [(part.page, part.title, part.words) for part in RUN["PARTS"].values()]
+        texts += [(RUN["GOSSIP_PAGE"], title, words) for title, words, _ in RUN["GOSSIP"].values()]
+        self.assertEqual([title for page, title, words in texts
+                          if f"### {title}\n\n{RUN['filled'](words)}" not in text_of(page)], [])
+
+    def test_the_real_pages_have_a_place_for_their_generator(self):
+        for name, by in (("PAGE", "test/bench/run"), ("FURTHER_PAGE", "test/bench/run"),
+                         ("GOSSIP_PAGE", "sim-results")):
+            begin, end = (text_of(RUN[name]).find(f"<!-- {word}: written by {by} -->") for word in ("begin", "end"))
+            self.assertTrue(0 < begin < end, name)
 
 
 class EtcdRounds(unittest.TestCase):
