@@ -231,10 +231,9 @@ def test_the_documents_container_commands_work_and_the_dockerfile_compiles(scene
     with Engine(scene, "debian", "python") as engine:
         # Only `engine.build` has network access for apt. The manual's commands then reuse the cached layers.
         engine.build("-f", "packaging/Dockerfile", "--target=haproxy", ".", timeout=2400)
-        for document in ("docs/reference/compose.md", "docs/reference/haproxy-containers.md"):
-            for commands, expected in engine_blocks(document):
-                if "haproxy.Dockerfile" in commands:
-                    engine.build("-f", "packaging/haproxy.Dockerfile", "packaging")
-                engine.run_block(commands, expected)
+        for commands, expected in engine_blocks("docs/reference/containers.md"):
+            if "haproxy.Dockerfile" in commands:
+                engine.build("-f", "packaging/haproxy.Dockerfile", "packaging")
+            engine.run_block(commands, expected)
         check("tls: 1.2 and 1.3" in engine.podman("run", "--rm", "shoal", "version"), "not the release's TLS")
         engine.build("-f", "packaging/compose/worker.Dockerfile", "packaging")

@@ -1,4 +1,4 @@
-"""Tests the commands in docs/ecs.md and docs/reference/ecs-*.md and the shipped task definitions, with two services
+"""Tests the commands in docs/ecs.md and docs/reference/ecs.md and the shipped task definitions, with two services
 under load. The AWS CLI, HAProxy, shoal and the servers are real. ECS is simulated by rig/platforms/ecs_cloud.py."""
 import json
 import os

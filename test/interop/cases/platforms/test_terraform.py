@@ -51,7 +51,7 @@ def check_names():
     check(len(names) > 30 and not unused, f"nothing uses {unused}")
     needed = {name for name, body in variables.items() if "  default " not in body} | {"services", "trust_secret_arn"}
     shown = set(re.findall(r"(?m)^(\w+) +=", values_of_the_page()))
-    check(needed == shown, f"docs/reference/ecs-terraform.md shows {shown}, needed are {needed}")
+    check(needed == shown, f"docs/reference/ecs.md shows {shown}, needed are {needed}")
 
 
 def check_ports(planned):

@@ -157,8 +157,8 @@ def test_terraform_upgrades_a_released_deployment_in_place_and_moves_its_workers
     outputs = state_of(tofu)["outputs"]
     restore_what_moto_forgets(tofu)
     shutil.copytree(ECS, tofu.dir, dirs_exist_ok=True)
-    # Upgrade in the two steps that docs/reference/ecs-deployments.md describes. The first step keeps the load
-    # balancer's TCP check, because the running HAProxy tasks do not listen on the port of the HTTP check.
+    # Upgrade in the two steps that CHANGELOG.md describes. The first step keeps the load balancer's TCP check,
+    # because the running HAProxy tasks do not listen on the port of the HTTP check.
     tofu.variables["haproxy_check"] = "tcp"
     plan = tofu.plan()
     check(replaced(plan) == {f'aws_ecs_task_definition.task["{name}"]' for name in ("haproxy", "worker")},
@@ -208,7 +208,7 @@ def test_terraform_plans_the_same_for_variables_without_tokens_and_moves_to_toke
     check(planned == before, f"planned {planned}, and before tokens {before}")
     services = ("worker", "api", "volume")
     check(not any(token_variables(planned, name) for name in ("haproxy", *services)), f"{planned}")
-    # These are the two applies of "Moving a running cluster to tokens" in docs/reference/ecs-tokens.md.
+    # These are the two applies of "Moving a running cluster to tokens" in docs/reference/ecs.md.
     for reporting in ({"SHOAL_TRUST_REPORT_ONLY": "true"}, {}):
         tofu.variables.update(tokens, haproxy_environment=reporting)
         planned = tasks_and_policies(tofu)

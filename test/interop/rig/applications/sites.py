@@ -102,7 +102,7 @@ class SystemdSite:
 
 
 class ComposeSite:
-    """Uses the commands of docs/reference/compose.md with the shipped files, and builds an image for each version."""
+    """Uses the commands of docs/reference/containers.md with the shipped files. Each version gets an image."""
     port = 8080
 
     def __init__(self, scene, engine, application):
@@ -126,7 +126,7 @@ class ComposeSite:
             ENTRYPOINT {json.dumps(["/usr/bin/shoal", "task", "--", *self.application.command.split()])}
             """, encoding="utf-8")
         self.engine.build("--layers=false", f"--tag=docker.io/library/my-app:{version}", folder)
-        page = text_of("docs/reference/compose.md")
+        page = text_of("docs/reference/containers.md")
         commands = re.search(r"(?s)test/long deploys runs it -->\n```sh\n(.*?)```", page)[1]
         return start_command(self.scene, [*AS_ROOT, "sh", "-ec", commands.replace("v2", version)],
                              env=self.engine.env, folder=ROOT)

@@ -2,7 +2,6 @@
 gives a container."""
 import copy
 import functools
-import glob
 import json
 import os
 import re
@@ -98,6 +97,5 @@ def metadata_file(scene, **more):
 
 
 def document():
-    """Returns the ECS manual as one text: the guide docs/ecs.md, followed by its reference pages."""
-    pages = ["docs/ecs.md", *sorted(glob.glob("docs/reference/ecs-*.md", root_dir=ROOT))]
-    return "\n".join(documents.text_of(page) for page in pages)
+    """Returns the ECS manual as one text: the guide docs/ecs.md, followed by its reference page."""
+    return "\n".join(documents.text_of(page) for page in ("docs/ecs.md", "docs/reference/ecs.md"))

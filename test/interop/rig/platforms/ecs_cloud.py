@@ -1,4 +1,4 @@
-"""Simulates an AWS account, so that tests can run the commands in docs/ecs.md and docs/reference/ecs-*.md. The real AWS
+"""Simulates an AWS account, so that tests can run the commands in docs/ecs.md and docs/reference/ecs.md. The real AWS
 CLI calls the simulated API on loopback, and one background thread runs the ECS services and tasks. Simulated time
 passes `speed` times as fast as real time."""
 import copy

@@ -1,4 +1,4 @@
-"""Builds stand-ins for the container images in docs/ecs.md and docs/reference/ecs-*.md. Each image is a directory that
+"""Builds stand-ins for the container images in docs/ecs.md and docs/reference/ecs.md. Each image is a directory that
 is mounted as an overlay on this machine's root file system."""
 import dataclasses
 import pathlib
@@ -44,7 +44,7 @@ def base(name, has_shoal=True, **fields):
 
 
 def haproxy_cfg():
-    """Returns packaging/haproxy.cfg, edited for several services as docs/reference/ecs-routing.md describes."""
+    """Returns packaging/haproxy.cfg, edited for several services as docs/reference/ecs.md describes."""
     text = (PACKAGING / "haproxy.cfg").read_text(encoding="utf-8")
     lines, = (block.text for block in documents.read(document())[0] if block.language == "cfg")
     text, count = re.subn(r"(?m)^ +default_backend .*\n", lines, text)

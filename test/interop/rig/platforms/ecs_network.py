@@ -1,6 +1,6 @@
 """Builds the VPC of the simulated ECS from a bridge in the test's network namespace and one more namespace for each
 task or EC2 instance. Each of those has a firewall that admits only the traffic allowed by the table of security groups
-in docs/reference/ecs-network.md."""
+in docs/reference/ecs.md."""
 import itertools
 import re
 
@@ -17,13 +17,13 @@ CONTAINER = "172.17.0.2"
 
 
 def security_groups():
-    """Returns (from, to, protocol, ports) for each security group rule in docs/reference/ecs-network.md."""
+    """Returns (from, to, protocol, ports) for each security group rule in docs/reference/ecs.md."""
     table = document().partition("| from | to | ports |")[2].partition("\n\n")[0]
     rules = []
     for source, target, ports in re.findall(r"(?m)^\| ([^|]+) \| ([^|]+) \| ([^|]+) \|", table):
         numbers = "-".join(re.findall(r"\d+", ports))
         rules += [(source, target, protocol.lower(), numbers) for protocol in re.findall("TCP|UDP", ports)]
-    check(rules, "docs/reference/ecs-network.md has no table of security groups")
+    check(rules, "docs/reference/ecs.md has no table of security groups")
     return rules
 
 

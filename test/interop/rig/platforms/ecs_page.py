@@ -1,4 +1,4 @@
-"""Runs the commands of the ECS manual (docs/ecs.md and docs/reference/ecs-*.md) in one shell against a simulated AWS
+"""Runs the commands of the ECS manual (docs/ecs.md and docs/reference/ecs.md) in one shell against a simulated AWS
 account, and sends requests to the two services that those commands create."""
 import collections
 import http.client

@@ -53,7 +53,7 @@ class Tofu:
             json.dump(value, f)
 
     def use_values_of_the_page(self):
-        """Overrides `self.variables` with the example values in docs/reference/ecs-terraform.md. The ARNs of the key
+        """Overrides `self.variables` with the example values in docs/reference/ecs.md. The ARNs of the key
         and of the secret are not overridden, because they must match those in the tests' task definitions."""
         with open(os.path.join(self.dir, "page.auto.tfvars"), "w", encoding="utf-8") as f:
             f.write(re.sub(r"(?m)^(gossip_key|trust_secret)_arn .*", "", values_of_the_page()))
