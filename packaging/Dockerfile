@@ -1,7 +1,7 @@
 # The image of shoal: one static program, not root. From the repository's root:
 #   docker build -f packaging/Dockerfile -t shoal .
 #   docker buildx build -f packaging/Dockerfile --platform linux/amd64,linux/arm64 -t NAME --push .
-# packaging/image/build makes the same one from static programs without an engine. See docs/reference/images.md.
+# packaging/image/build makes the same one from static programs without an engine. See docs/reference/containers.md.
 #
 # The targets `haproxy` and `worker` are haproxy.Dockerfile and compose/worker.Dockerfile with the program compiled on the
 # way, so that the compose files need no image to be built before them.

@@ -4,7 +4,7 @@
 #   curl -i http://localhost:8080/ http://localhost:8080/api
 #   docker compose -f packaging/compose.yaml exec haproxy shoal routes
 # The first time it compiles shoal. With SHOAL=shoal in front it takes the program from a release's image instead.
-# Then scale up and down while requests go on. docs/reference/compose.md has the rest.
+# Then scale up and down while requests go on. docs/reference/containers.md has the rest.
 name: shoal
 
 services:

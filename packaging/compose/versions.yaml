@@ -1,7 +1,7 @@
 # Runs one version of a service, for use with `shoal deploy`. Each version is a separate Compose project, so that
 # starting the new version leaves the old one running. `shoal deploy` sets DEPLOY_VERSION for the command that it runs.
 # The service joins the proxy of ../compose.yaml, so keep the same SHOAL_GOSSIP_KEY in your shell. See
-# docs/reference/compose.md for the commands.
+# docs/reference/containers.md for the commands.
 name: app-${DEPLOY_VERSION:-v1}
 
 services:

@@ -1,5 +1,5 @@
 # Two HAProxy tasks behind a network load balancer, and workers that find them by gossip, on Fargate. tasks.tf makes the
-# task definitions from the JSON files beside it; docs/reference/ecs-terraform.md explains both. The secrets with the
+# task definitions from the JSON files beside it; docs/reference/ecs.md explains both. The secrets with the
 # gossip key and the tokens are made by hand (docs/ecs.md), so that they are in no state file.
 
 terraform {
@@ -233,7 +233,9 @@ resource "aws_lb_target_group" "haproxy" {
   target_type = "ip"
   vpc_id      = var.vpc_id
   # ECS waits for so long between taking a task out here and its SIGTERM. A network load balancer sends new connections
-  # for some two minutes more; see "Stop times" in docs/reference/ecs-deployments.md.
+  # for some two minutes more; see "Stop times" in docs/reference/ecs.md, and
+  # https://github.com/kubernetes-sigs/aws-load-balancer-controller/issues/2366. proxy_protocol_v2 cannot replace
+  # preserve_client_ip, because AWS also sends that header with its health checks, and shoal's port does not accept it.
   deregistration_delay = var.deregistration_delay
   preserve_client_ip   = var.preserve_client_ip
 

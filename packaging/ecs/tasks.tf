@@ -1,6 +1,13 @@
 # Registers the ECS task definitions of HAProxy and of each service, from their JSON task files. A field that this file
 # cannot pass on to ECS is reported as an error during the plan. A task file's `family` is ignored. The family is always
 # var.name, a hyphen and the service's name.
+#
+# JSON has no comments, so the reasons behind the task files stand here:
+# - In worker-task-attached.json, `dependsOn` makes ECS stop shoal before the server. `ignoredExitCodes` lets the task
+#   end if the server never becomes ready, where ECS would otherwise restart shoal beside it.
+# - In worker-task-volume.json, the init container runs as root, because a Fargate volume belongs to root.
+# - A worker's ready timeout is shorter than its health check's startPeriod. While a shared database is down, the
+#   replacements therefore exit before ECS finds them unhealthy, and ECS keeps the old tasks.
 
 locals {
   services = merge({
@@ -281,7 +288,7 @@ resource "aws_ecs_task_definition" "task" {
         local.tasks[each.key].token_arn != ""
       )
       error_message = format(
-        "The service %s has no token, but HAProxy requires one: set %s (docs/reference/ecs-tokens.md).", each.key,
+        "The service %s has no token, but HAProxy requires one: set %s (docs/reference/ecs.md).", each.key,
         contains(keys(var.services), each.key) ? "services.${each.key}.token_arn" : "worker_token_arn"
       )
     }

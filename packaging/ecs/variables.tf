@@ -124,7 +124,7 @@ variable "services" {
     on_demand     = optional(number, 1) # So many tasks never run on Fargate Spot.
     spot_weight   = optional(number, 0) # Above 0, all other tasks run on Fargate Spot.
 
-    # See docs/reference/ecs-health-checks.md and docs/reference/ecs-scaling.md.
+    # See docs/reference/ecs.md.
     # For more CPU or memory, name a task file of your own.
     health_check = optional(object({
       protocol = optional(string, "http")

@@ -1,7 +1,7 @@
 // The one table of settings. The file loader, the environment, the flags, --help, `config reference`, `config print`
-// and the check of shoal.toml.example are all made from it; a setting that is not in it does not exist, and every one
-// in it has an effect in this program. To add one: a row in settings_table.cc, a field in config.h, a paragraph in
-// shoal.toml.example.
+// and the manual's page of settings are all made from it; a setting that is not in it does not exist, and every one
+// in it has an effect in this program. To add one: a row in settings_table.cc, a field in config.h, and a run of
+// packaging/help/generate.
 //
 // Whatever the source, a value is first a list of words (a single value is one word). From the file an array gives its
 // elements, from the environment a comma-separated list does, and a flag may be repeated. `apply` turns the words into

@@ -1,3 +1,5 @@
+// Each time a command polls the sidecars, etcd's history grows by about 500 bytes for each sidecar. `shoal wait` adds
+// that much for every server of each sidecar that gossip does not reach.
 #include "etcd/share_keys.h"
 
 #include <algorithm>

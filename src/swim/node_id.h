@@ -3,7 +3,7 @@
 // Members keep gossiping to a dead member's address for a while, and a new node, possibly of another cluster, may have
 // that address by then. So a message can carry the id of its intended recipient, and a node with a different id drops
 // the message. Any node accepts messages for kNoId or kUnknownId. A member publishes its id in the last bytes of its
-// metadata (memberlist's Meta field), which serf forwards without reading them. docs/internals/wire-protocol.md has the
+// metadata (memberlist's Meta field), which serf forwards without reading them. proto/wire-protocol.md has the
 // format.
 #pragma once
 

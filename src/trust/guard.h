@@ -7,7 +7,7 @@
 //                                     |             |
 //                                 members()    MessageFilter ----> the queries and responses that pass
 //
-// docs/internals/tokens.md describes the protocol. The Guard does no I/O: it acts through its Host. After each call,
+// src/trust/protocol.md describes the protocol. The Guard does no I/O: it acts through its Host. After each call,
 // the caller should deliver take_events() and rearm its timer.
 #pragma once
 

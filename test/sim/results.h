@@ -1,4 +1,4 @@
-// The experiments behind docs/benchmarks.md: our cores against what SWIM and Lifeguard publish. Each gives numbers;
+// The experiments behind test/sim/results.md: our cores against what SWIM and Lifeguard publish. Each gives numbers;
 // results_main.cc makes the document of them, results_test.cc asserts the behaviour on small samples.
 #pragma once
 

@@ -1,4 +1,4 @@
-// sim-results: prints the experiments of docs/benchmarks.md. `sim-results PART...` makes only these parts of it:
+// sim-results: prints the experiments of test/sim/results.md. `sim-results PART...` makes only these parts of it:
 // detection dissemination load lifeguard leave scale crowd [N...]. --quick: a tenth of the trials.
 //
 // What it writes depends on the seeds alone, but for times and memory under "scale".

@@ -1,4 +1,4 @@
-// Small samples of the experiments behind docs/benchmarks.md: bounds on the behaviour, not the figures themselves.
+// Small samples of the experiments behind test/sim/results.md: bounds on the behaviour, not the figures themselves.
 #include "sim/results.h"
 
 #include <doctest/doctest.h>

@@ -14,7 +14,7 @@ constexpr Duration kShortestRound = 250ms;
 // After HAProxy refuses a command, the sidecar waits up to 30 s before it retries. The other 10 s are a margin.
 constexpr Duration kLongestRefusalBackoff = 40s;
 // A new sidecar waits 3 s after discovering its first task before it falls back on versions with a 0% traffic share
-// (docs/reference/shares.md).
+// (docs/reference/releases.md).
 constexpr Duration kNewSidecarWaits = 3s;
 
 bool is_new_sidecar(const World& world) { return world.now() < world.sidecar_started() + kNewSidecarWaits; }
@@ -39,7 +39,7 @@ bool is_known_to_be_out(const World& world, std::size_t which) {
 }
 
 /// Returns true if a new server has the temporary weight 1 that works around a `leastconn` bug in HAProxy before 3.2.
-/// The server may get a request meanwhile, even if its version has a 0% traffic share (docs/reference/shares.md).
+/// The server may get a request meanwhile, even if its version has a 0% traffic share (docs/reference/releases.md).
 bool has_temporary_weight(const HaproxyProcess& process, const ModelPool& pool, const ModelServer& server) {
   return pool.algorithm == "leastconn" && process.version() < HaproxyVersion::k32 && server.weight == 1 &&
          server.served_until == Instant{};
@@ -149,7 +149,7 @@ void BackendWatch::look_at(World& world, std::size_t host, const ModelPool& pool
     if (which == Node::kNoStart) continue;
     if (server.is_spare()) {
       // With a `server-template`, a task whose address has changed does not serve until the requests at its old address
-      // finish (docs/reference/slots.md).
+      // finish (docs/reference/sidecar.md).
       if (!server.is_at(world.starts()[which].place)) listed[which].elsewhere = &server;
       continue;
     }
@@ -167,7 +167,7 @@ void BackendWatch::look_at(World& world, std::size_t host, const ModelPool& pool
     if (world.starts()[which].pool != pool.name) continue;
     TaskView& task = view.tasks.emplace_back(view_task(world, state, which, listed[which]));
     task.gets_requests = task.server != nullptr && pool.sends_requests_to(*task.server);
-    // The server of a silent host stays in the backend's total after its deletion (docs/reference/removal-floor.md).
+    // The server of a silent host stays in the backend's total after its deletion (test/sim/laws/README.md).
     const bool is_deleted = listed[which].server == nullptr && listed[which].elsewhere == nullptr;
     const bool was_unclaimed = state.tasks[which].unclaimed_for == world.sidecar_started() && !world.was_told_of(which);
     if (is_deleted && was_unclaimed && state.tasks[which].was_silent) ++view.unclaimed;
@@ -209,7 +209,7 @@ TaskView BackendWatch::view_task(const World& world, HostState& host, std::size_
   task.is_unready = is_known && told.state == announce::TaskState::kUnready && is_there(told.status) &&
                     !told.needs_word && !told.is_asked && start.has_passed_probe && !awaits_probe;
   // The sidecar keeps a minimum percentage of a backend's servers in rotation. It still counts a server in the total
-  // after removing it because its host stopped responding (docs/reference/removal-floor.md). So never treat the task of
+  // after removing it because its host stopped responding (test/sim/laws/README.md). So never treat the task of
   // such a host as gone.
   state.was_silent = state.was_silent || !start.host_lives;
   const bool is_gone = state.gone.update(!start.task_lives && server == nullptr && listed.elsewhere == nullptr &&

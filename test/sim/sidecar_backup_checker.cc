@@ -6,7 +6,7 @@ namespace shoal::test {
 namespace {
 
 // When traffic is split between versions, a version with a 0% share may be the first to recover from an outage. The
-// sidecar then waits 5 s for the versions that should get the traffic (docs/reference/precedence.md). This checker
+// sidecar then waits 5 s for the versions that should get the traffic (test/sim/laws/README.md). This checker
 // allows the same delay before a healthy backup must take over.
 constexpr Duration kWaitForChosenTasks = 5s;
 

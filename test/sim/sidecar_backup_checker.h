@@ -1,4 +1,4 @@
-// BackupChecker checks the guarantees that docs/reference/backups.md gives for backup servers:
+// BackupChecker checks the guarantees that test/sim/laws/README.md gives for backup servers:
 //
 //   - No backup gets a request while an active (non-backup) task is healthy. This is true even while the sidecar is
 //     restoring the servers after a reload.

@@ -98,7 +98,7 @@ bool has_right_weight(const World& world, HaproxyProcess& process, const Start& 
   return has_share ? server.weight > 0 : server.weight == weight_of(process, start);
 }
 
-/// While a backup's slot serves, an active slot that is new or down stands by without a weight (backups.md).
+/// While a backup's slot serves, an active slot that is new or down stands by without a weight (laws/README.md).
 bool has_backup_slots(const World& world, const Start& start) {
   return world.options().has_backups() && start.pool == world.options().backend_with_slots;
 }
@@ -448,7 +448,7 @@ void FloorChecker::on_line(World& world, std::size_t host, haproxy::Stream strea
     const std::size_t its = world.start_of(other.who());
     if (its == Node::kNoStart) return start.kind.is_backup && other.serves();
     if (its == which) return false;
-    // An active server yields to backups neither for failed requests nor for lost gossip (backups.md).
+    // An active server yields to backups neither for failed requests nor for lost gossip (laws/README.md).
     // HAProxy itself has turned to them if the server is down.
     if (world.starts()[its].kind.is_backup && !is_last_resort && !server->check_down) return false;
     // What an operator's hand has just done has not been seen.
@@ -669,7 +669,7 @@ void TruthChecker::on_drained(World& world, std::size_t which, const announce::S
     world.host(host).each_process([&](HaproxyProcess& process) {
       const ModelServer* server = server_of(process, start);
       if (server == nullptr || server->in_flight() == 0 || is_operators_doing(world, *server)) return;
-      // A state file had enabled the slot at the template's address (slots.md), and its requests went there.
+      // A state file had enabled the slot at the template's address (sidecar.md), and its requests went there.
       if (server->is_slot && !world.host(host).has_request_at_its_address(process, *server)) return;
       // The task does not rely on such an answer: it waits until its connections are closed.
       if (process.stopping && !world.is_connected_to(host, process) && task_is_unsure) return;
@@ -777,7 +777,7 @@ std::string SidecarCheckers::wrong_server(World& world, std::size_t host, const 
     // for IdentityChecker to say.
     const Endpoint place{IpAddress::parse(server.address).value_or(IpAddress{}), server.port};
     const bool answers = world.answers(place);
-    // Once out, one that accepts connections waits in maintenance until its task is forgotten (removal-floor.md).
+    // Once out, one that accepts connections waits in maintenance until its task is forgotten (laws/README.md).
     if (allowed == Leftovers::kAccepting && answers && server.in_maintenance()) return "";
     const bool leftovers = allowed != Leftovers::kAny;
     const bool refuses = !answers && !world.is_silent(place);

@@ -41,7 +41,7 @@ bool IdentityChecker::has_heard_of_a_member_at(const World& world, const ModelSe
       const auto& owner = heard_[world.starts()[own].node];
       if (heard_[start.node].since < owner.since) continue;
       // An old task that responds keeps its server until the new task at its address is ready
-      // (docs/reference/address-reuse.md).
+      // (docs/reference/rotation.md).
       if (heard_[start.node].since < owner.responded && told.state != announce::TaskState::kReady) continue;
     }
     const bool is_known = told.start == which && is_there(told.status) && !told.needs_word && !told.is_mixed;

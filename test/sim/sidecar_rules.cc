@@ -9,7 +9,7 @@
 namespace shoal::test {
 namespace {
 
-// A new sidecar assumes that it knows all tasks this long after it discovers the first one (docs/reference/shares.md).
+// A new sidecar assumes that it knows all tasks this long after it discovers the first one.
 constexpr Duration kTasksHeardWithin = 3s;
 
 void note_period(std::optional<Instant>& until, bool lasts, Instant now) {
@@ -117,7 +117,7 @@ void WorldRules::on_sidecar_ends() {
     const sidecar::BackendRule* const known = world_.core().shares().find(backend);
     if (known != nullptr && entry.version == entry.version_in_force) entry.memory = known->memory();
     if (!entry.memory) continue;
-    // The next sidecar trusts the saved history, even if it discovers more tasks (docs/reference/shares.md).
+    // The next sidecar trusts the saved history, even if it discovers more tasks.
     for (VersionRole& role : entry.in_force.roles) role.is_newly_at_zero = false;
     if (entry.memory->is_complete) entry.awaits_census = false;
   }

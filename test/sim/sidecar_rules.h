@@ -2,7 +2,7 @@
 // backend a share of the traffic. Versions with a share above 0% are *chosen*, and the others are on *standby*.
 //
 // For the simulation's checkers, WorldRules also computes the expected role of each version, following
-// docs/reference/shares.md. It uses only the operator's commands and the simulated tasks for this. The sidecar's own
+// docs/reference/releases.md. It uses only the operator's commands and the simulated tasks for this. The sidecar's own
 // record of a rule's history (RuleMemory) is passed on when the sidecar restarts, and read only by note_stand_ins().
 #pragma once
 

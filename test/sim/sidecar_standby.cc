@@ -13,7 +13,7 @@ bool is_subject_to_rule(const World& world, const Start& start, Instant since) {
 
 /// Returns true if the task is a backup that may have weight 0 until it is needed. That is the case if the backend uses
 /// a `server-template`, or if a higher-priority backup was ever started and `option allbackups` is off
-/// (docs/reference/backups.md).
+/// (test/sim/laws/README.md).
 bool may_await_its_turn(const World& world, const Start& start) {
   if (!start.kind.is_backup) return false;
   if (start.pool == world.options().backend_with_slots) return true;

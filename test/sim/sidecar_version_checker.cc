@@ -9,7 +9,7 @@ namespace shoal::test {
 namespace {
 
 // The sidecar delays a new or restored backup for up to 3 s, so that the active servers are added first
-// (docs/reference/backups.md).
+// (test/sim/laws/README.md).
 constexpr Duration kBackupsWaitForActive = 3s;
 
 struct ChosenTasks {
@@ -55,7 +55,7 @@ void VersionChecker::check(World& world, const BackendView& backend) {
 
   Conditions& conditions = conditions_[backend.key];
   // If tasks of a new version serve when a sidecar starts, it takes each of them for the replacement of a chosen task
-  // (docs/reference/shares.md).
+  // (docs/reference/releases.md).
   if (std::exchange(conditions.sidecar_started, world.sidecar_started()) != world.sidecar_started()) {
     std::size_t successors = 0;
     std::size_t chosen_tasks = 0;

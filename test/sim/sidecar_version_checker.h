@@ -1,5 +1,5 @@
-// VersionChecker checks that requests go to the right versions of a service (docs/reference/precedence.md and
-// docs/reference/shares.md).
+// VersionChecker checks that requests go to the right versions of a service (test/sim/laws/README.md and
+// docs/reference/releases.md).
 //
 // A rule gives each version of a backend a share of the traffic. Versions with a share above 0% are *chosen*, and the
 // others are on *standby*. A standby version is *new* if the rule does not name it and its tasks first appeared after

@@ -1,7 +1,7 @@
 // Serf's agent RPC of a running node, both roles (gossip-protocol facts 6): rpc/'s sessions on TCP, over the same
 // commands of gossip as the control socket has. `serf members -rpc-addr=...` and libraries made for serf work with it.
 //
-// Where it differs from a stock agent: docs/reference/serf-compatibility.md.
+// Where it differs from a stock agent: docs/reference/network.md.
 #pragma once
 
 #include <array>

@@ -109,6 +109,8 @@ Result<OwnedFd> open_sink(const OwnedFd& listener) {
 
 }  // namespace
 
+// pidfd_getfd needs Linux 5.6 and permission to trace the process. That permission is missing if the worker has changed
+// its user, if Yama's ptrace_scope is 2 or 3, or in Docker without CAP_SYS_PTRACE.
 Result<OwnedFd> copy_descriptor(pid_t pid, int its_descriptor) {
   const OwnedFd process(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
   if (!process.open()) return system_error(errno, "pidfd_open");

@@ -85,8 +85,8 @@ struct Options {
   std::string_view answer_backend{};
   // The sidecar may take over existing servers whose names match these patterns (haproxy.adopt).
   std::vector<NamePattern> adopt;
-  // HAProxy's whole server table is re-read this often. For 1,000 servers, that costs the sidecar 2.7 ms of CPU and
-  // HAProxy 1.1 ms (docs/benchmarks.md).
+  // HAProxy's whole server table is re-read this often. For 1,000 servers, that costs the sidecar and HAProxy a few
+  // milliseconds of CPU each.
   Duration reconcile_interval = 5s;
   // A newly started sidecar allows this long to discover the tasks (application instances) behind the servers that are
   // already in HAProxy. With too short a time, it would delete the servers of live tasks.

@@ -20,7 +20,7 @@ class SharedOutage {
   /// 1 s, and a task takes some seconds to reconnect.
   static constexpr Duration kSpread = 5s;
   /// A standby task that has not replied to the sidecar for this long counts as unreachable. Waiting for gossip to
-  /// declare the task failed would take 6 s or more (docs/benchmarks.md).
+  /// declare the task failed would take 6 s or more (test/sim/results.md).
   static constexpr Duration kAnswersWithin = 3s;
 
   /// Returns the current phase of the outage, if any. `asks_members` is true if the backend has tasks that use gossip.

@@ -1,7 +1,7 @@
 // Computes a cold server's "level": the fraction of its weight that it gets while it warms up. Its "peers" are the
 // other servers. The constants in this file were measured with six kinds of cold worker, in rolling deployments that
 // paused between replacements. At most 0.9% of the requests were lost, against 3 to 9% without a warm-up
-// (docs/benchmarks.md).
+// (test/bench/results.md).
 #include "sidecar/policy/warm_up_level.h"
 
 #include <algorithm>

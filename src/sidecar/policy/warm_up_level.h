@@ -5,7 +5,7 @@
 // waiting requests loses half of its level, and a cold server with none gains up to 50%.
 //
 // A cold server thus gets as many requests as it can handle, which matters for workers that only warm up by serving. It
-// gets more as soon as its peers are overloaded. docs/benchmarks.md compares this with other mechanisms.
+// gets more as soon as its peers are overloaded. test/bench/results.md compares this with other mechanisms.
 #pragma once
 
 #include <cstdint>

@@ -1,3 +1,5 @@
+// Counts are lost if HAProxy crashes between two readings, or if an old process exits before a master's socket responds
+// again after a reload.
 #include "sidecar/runtime/backend_meter.h"
 
 #include <algorithm>

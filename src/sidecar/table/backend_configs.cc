@@ -10,7 +10,7 @@
 namespace shoal::sidecar {
 namespace {
 
-// The `http-request pause` rules in docs/reference/reloads.md add up to this time.
+// The `http-request pause` rules in docs/reference/haproxy-configuration.md add up to this time.
 constexpr Duration kHoldWithoutLua = 3s;
 
 /// Returns the time of a `tcp-request inspect-delay` line. Any unit above seconds exceeds the longest hold.

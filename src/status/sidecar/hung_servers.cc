@@ -1,3 +1,5 @@
+// The probe misses a hang that spares `GET /`, a hang that begins only after a TLS handshake, and a server to which
+// shoal cannot connect.
 #include "status/sidecar/hung_servers.h"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Tests `decide`, which chooses the state and weight of each server in a backend, against the invariants ("laws") in
-// docs/reference/precedence.md. The tests enumerate the states of a single server, and combine the relevant states for
+// test/sim/laws/README.md. The tests enumerate the states of a single server, and combine the relevant states for
 // two and three servers.
 //
 // Backup servers and traffic splitting between versions multiply the combinations, so most tests of these features use

@@ -1,5 +1,5 @@
 // Judge checks the output of `decide`, the sidecar's function that chooses each server's state and weight. The output
-// must satisfy the invariants ("laws") in docs/reference/precedence.md and the guarantees in docs/reference/backups.md.
+// must satisfy the invariants ("laws") and the guarantees for backups in test/sim/laws/README.md.
 #pragma once
 
 #include <cstdint>

@@ -118,7 +118,7 @@ class Service {
     roll(version);
     // As the old version shrinks, the sidecar must let requests spill over to the new version despite its 0% share. A
     // restarted sidecar does not know how many tasks the old version had, so it may react late and requests may fail
-    // (see "Limits" in docs/reference/shares.md).
+    // (see "Limits of shares" in docs/reference/releases.md).
     if (restarts_ != restarts) excused_ += cluster_.served().failed - failed;
     cluster_.share(version, share::kWhole);
   }

@@ -1,5 +1,5 @@
 // Intent tracks which versions of a service should get traffic according to the operator's commands, and checks
-// HAProxy's servers against that. It implements docs/reference/shares.md independently, without reading the sidecar's
+// HAProxy's servers against that. It implements docs/reference/releases.md independently, without reading the sidecar's
 // state.
 #pragma once
 

@@ -1,3 +1,5 @@
+// With HAProxy 3.2 and 3.4, the tickets for a certificate that was added at run time end with the next reload, although
+// the keys stay the same.
 #include "app/proxy/certificates/ticket_keys.h"
 
 #include <algorithm>

@@ -133,7 +133,7 @@ def test_what_is_wrong_in_a_document_is_found(scene):
         found = documents.faults("README.md", text, scene.dir)
         check(len(found) == 1 and said in found[0], f"{text!r}: {found}")
     good = (f"{FENCE}sh\nshoal health --ready || true\n{FENCE}\n\nUse `shoal keys install -`, `SHOAL_GOSSIP_KEY`, see "
-            "[here](docs/reference/worker-health.md#ready).\n")
+            "[here](docs/reference/worker.md#ready).\n")
     check(not documents.faults("README.md", good, scene.dir), "found in a good one")
     run_document(scene, f"{FENCE}sh\ntrue\n{FENCE}\n")
     for commands, said in (("echo one\nfalse", "line 3"), ("false | cat; sleep 60 & ls nowhere", "line 2")):

@@ -68,7 +68,7 @@ def kill_beside_a_standby(scene, slots):
     scene.say(f"{len(traffic.failed())} of {len(traffic.answers)} GETs failed")
     check(re.search(opens, sent()[:closed.start()]), f"the backend was empty between these commands: {sent()}")
     # Requests sent before the standby server entered rotation may use up their retries on the dead server, so they are
-    # not checked. This is a known limit (docs/reference/shares.md).
+    # not checked. This is a known limit (docs/reference/releases.md).
     check(not traffic.failed(opened_at), f"GETs failed although the standby was open: {traffic.failed(opened_at)}")
 
 

@@ -19,7 +19,7 @@ from rig.gossip.wire import pack
 from rig.haproxy.reloads import ReloadedHAProxy
 from rig.haproxy.written_file import Written
 
-SWITCHES = int(os.environ.get("SHOAL_TEST_SWITCHES", "6"))  # The figures in docs/benchmarks.md use 50.
+SWITCHES = int(os.environ.get("SHOAL_TEST_SWITCHES", "6"))  # The figures in test/bench/results.md use 50.
 
 
 def start(scene, sidecar, name, worker=(), more=None):

@@ -78,7 +78,7 @@ def test_a_task_that_is_alone_in_its_pool_is_renewed_in_rotation(scene):
         renew(task)
     result = load.result(more_than=500)
     scene.say(f"4 renewals under {result['ok']} requests on fresh connections, {result['failed']} failed")
-    # What HAProxy sends on a connection that the old generation is about to close is lost (listener.md).
+    # What HAProxy sends on a connection that the old generation is about to close is lost (worker.md).
     # That is one request of each client in a renewal at most, and none that HAProxy may repeat.
     check(result["failed"] <= 4 * 6 and result["ok"] > 500, f"{result['failed']} of {result['ok']}: {result['errors']}")
     others = [error for error in result["errors"] if not re.search("POST close: (connection closed|status 502)", error)]

@@ -52,11 +52,10 @@ UNTOLD = 15
 # These values match the shipped haproxy.cfg.
 CONNECT_TIMEOUT, KEEP_ALIVE, SERVER_TIMEOUT, RETRIES = 1, 10, 30, 3
 
-REUSE = "reference/address-reuse.md"
-SILENT = "reference/silent-hosts.md"
-EJECT = "reference/ejection.md"
+REUSE = "reference/rotation.md#when-requests-can-still-reach-the-wrong-service"
+EJECT = "reference/rotation.md#ejection"
 NEEDS = "reference/haproxy-configuration.md#what-haproxy-needs"
-DRAINS = "reference/stopping.md#what-a-drain-waits-for"
+DRAINS = "reference/renewal.md#when-a-sidecar-cannot-confirm-the-drain"
 
 
 @enum.unique
@@ -66,39 +65,36 @@ class Limit(enum.Enum):
                   "HAProxy keeps its servers, and the next sidecar takes them over")
     NO_GOSSIP = ("reference/promises.md#gossip-fails",
                  "servers that accept connections stay, as far as the removal floor requires")
-    NO_ETCD = ("reference/etcd-failures.md#when-something-fails",
-               "leaderless or refuses the sidecar.** HAProxy keeps its servers")
-    OLD_PROCESS = "reference/reloads.md#old-processes", "finishes its requests but accepts no changes"
-    HELD_BY_FLOOR = "reference/removal-floor.md#when-a-server-leaves", "otherwise it is held in rotation"
+    NO_ETCD = "reference/etcd.md#when-something-fails", "leaderless or refuses the sidecar.** HAProxy keeps its servers"
+    OLD_PROCESS = "reference/haproxy-configuration.md#old-processes", "finishes its requests but accepts no changes"
+    HELD_BY_FLOOR = "reference/rotation.md#the-removal-floor", "otherwise it is kept in rotation"
 
-    MEMBER_NOT_SEEN_YET = f"{REUSE}#the-sidecar-has-not-noticed-an-outage", "until gossip or etcd shows the newcomer"
-    NO_GAP_SEEN = (f"{REUSE}#the-sidecar-has-not-noticed-an-outage",
-                   "can get a new owner before the sidecar has seen a failed connection or check")
-    KEY_OUTLIVES_TASK = (f"{REUSE}#the-old-task-cannot-be-asked-for-a-proof",
-                         "until the agent is declared failed, or the key is gone")
-    ADDRESS_BLOCKED = f"{REUSE}#a-new-task-on-a-fixed-port", "is retried only when the socket opens"
-    SHARED_SERVER = f"{REUSE}#two-keys-in-etcd-with-one-address", "Keys of one backend at one address share a server"
-    DRAINED_IN_OLD_PROCESS = "reference/reloads.md#old-processes", "A later request may still go to a drained task"
+    MEMBER_NOT_SEEN_YET = REUSE, "until gossip or etcd shows the newcomer"
+    NO_GAP_SEEN = REUSE, "gets a new owner before the sidecar has seen a failed connection"
+    KEY_OUTLIVES_TASK = REUSE, "until the agent is declared failed, or the key is gone"
+    ADDRESS_BLOCKED = "reference/rotation.md#a-new-task-on-a-fixed-port", "is retried only when the socket opens"
+    SHARED_SERVER = ("reference/rotation.md#when-an-address-is-reused",
+                     "keys of one backend at one address share a server")
+    DRAINED_IN_OLD_PROCESS = "reference/haproxy-configuration.md#old-processes", "may still go to a drained task"
 
-    COMMAND_UNDER_WAY = ("reference/admin-state.md#take-a-task-out-by-hand-and-back",
-                         "`--wait` waits for requests to finish")
-    MARK_LOST = "reference/reloads.md#what-is-restored", "are lost if no sidecar runs during the reload"
+    COMMAND_UNDER_WAY = "operations.md#take-a-task-out", "`--wait` waits for requests to finish"
+    MARK_LOST = "reference/haproxy-configuration.md#reloads", "are lost if no sidecar runs during the reload"
 
-    TOO_FEW_ERRORS = f"{EJECT}#errors-and-aborts", "5 to 10 requests if all of them fail"
-    PEERS_FAIL_TOO = f"{EJECT}#errors-and-aborts", "It takes more requests if the peers fail too"
-    NOT_STALLED_YET = f"{EJECT}#stalls", "for 2 s, and for ten times the backend's response time"
-    EJECTION_OVER = f"{EJECT}#during-an-ejection", "The first ejection lasts 10 s"
-    EJECTION_FORGOTTEN = f"{EJECT}#during-an-ejection", "forgets the ejection when it restarts or loses the task"
-    JUST_SUSPENDED = "reference/worker-health.md#a-stopped-worker", "A worker suspended for 1.5 s"
+    TOO_FEW_ERRORS = EJECT, "5 to 10 requests if all of them fail"
+    PEERS_FAIL_TOO = EJECT, "or if the other servers fail too"
+    NOT_STALLED_YET = EJECT, "needs at least 2 s without a response"
+    EJECTION_OVER = EJECT, "The first ejection lasts about 10 s"
+    EJECTION_FORGOTTEN = EJECT, "forgets the ejection when it restarts or loses the task"
+    JUST_SUSPENDED = "reference/worker.md#health", "A worker suspended for 1.5 s"
 
-    JUST_FELL_SILENT = f"{SILENT}#how-a-silent-host-is-detected", "while HAProxy has clients | 2 s"
-    NOT_ABORTED = (f"{SILENT}#if-the-sidecar-cannot-abort-requests",
+    JUST_FELL_SILENT = ("reference/silent-hosts.md#a-host-that-stops-responding",
+                        "within 2 to 4 s, and until then they still get requests")
+    NOT_ABORTED = ("reference/silent-hosts.md#if-the-sidecar-cannot-abort-requests",
                    "wait for 10 s. A later request that reuses a connection to the host waits for `timeout server`")
-    DROPS_CONNECTIONS = ("reference/stopping.md#dropping-new-connections",
-                         "Dropping new connections makes HAProxy's health check fail")
+    DROPS_CONNECTIONS = DRAINS, "Dropping new connections makes HAProxy's health check fail"
 
-    GIVEN_UP = f"{SILENT}#requests-in-flight", "Other requests get 502"
-    RENEWED_IN_ROTATION = "reference/renewal.md#sighup", "or reaches no sidecar, stays in rotation"
+    GIVEN_UP = "reference/silent-hosts.md#requests-in-flight", "Other requests get 502"
+    RENEWED_IN_ROTATION = "reference/renewal.md#renewal", "or reaches no sidecar, stays in rotation"
     OUTLASTS_DRAIN = DRAINS, "send requests for 15 s, and long requests may outlast the drain"
     UNKNOWN_SIDECAR = DRAINS, "A task cannot wait for a sidecar that failed before the task started"
 
@@ -106,21 +102,22 @@ class Limit(enum.Enum):
     TIMED_OUT = NEEDS, "a request is never repeated for being slow"
     LOST_TWICE = NEEDS, "reaches at most two workers"
     OUT_OF_RETRIES = NEEDS, "`retries 3`"
-    STANDBY_NOT_OPEN = ("reference/shares.md#falling-back-to-a-standby-version",
-                        "requests can fail until the sidecar has reacted")
-    NOT_RESTORED = "reference/reloads.md#the-hold", "returns 503 until the sidecar has restored them"
+    STANDBY_NOT_OPEN = "reference/releases.md#limits-of-shares", "requests can fail until the sidecar has reacted"
+    NOT_RESTORED = ("reference/haproxy-configuration.md#the-hold",
+                    "returns 503 until the sidecar has restored the servers")
 
-    RULE_UNDER_WAY = "reference/shares.md#setting-a-share", "Setting a share waits for every live sidecar"
-    CLIENT_STAYS = "reference/shares.md#rolling-back", "keep their server**, even at 0%"
-    STANDS_IN = ("reference/removal-floor.md#standby-servers",
+    RULE_UNDER_WAY = "reference/releases.md#shares", "Setting a share waits for every live sidecar"
+    CLIENT_STAYS = "reference/releases.md#shares", "keep their server**, even at 0%"
+    STANDS_IN = ("reference/rotation.md#the-removal-floor",
                  "puts as many standby servers into rotation as it needs to meet the floor")
-    SPILLS_OVER = "reference/shares.md#with-an-orchestrator", "has shrunk and is overloaded"
-    LOOKS_LIKE_A_QUEUE = ("reference/shares.md#with-an-orchestrator",
+    SPILLS_OVER = "reference/releases.md#with-an-orchestrator", "has shrunk and is overloaded"
+    LOOKS_LIKE_A_QUEUE = ("reference/releases.md#with-an-orchestrator",
                           "several very long requests at once can look like a queue")
-    LAST_RESORT = "reference/shares.md#versions", "a rule never empties a backend"
-    BACKUP_NEEDED = "reference/backups.md#which-backup-serves", "While no active server can serve"
+    LAST_RESORT = "reference/releases.md#versions", "a rule never empties a backend"
+    BACKUP_NEEDED = "reference/rotation.md#backups", "While no ordinary server can serve"
 
-    KEY_WITHDRAWN = "reference/etcd-signals.md#the-signals", "The task is stopping, restarting its worker or drained"
+    KEY_WITHDRAWN = ("reference/etcd.md#gossip-etcd-or-both",
+                     "A task stops, restarts its worker or is drained.** It withdraws its key")
     LEASE_EXPIRED = "reference/etcd.md#gossip-etcd-or-both", "when its lease expires (`etcd.ttl`, 10 s)"
 
     def __str__(self):

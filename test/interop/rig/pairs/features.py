@@ -92,7 +92,7 @@ class Tokens(Feature):
 # A test turns its features on in this order.
 FEATURES = {
     "hand_drain": MarkByHand(
-        DRAIN, not_in={FILE: "reference/written-configuration.md: a new process forgets manual drains"}),
+        DRAIN, not_in={FILE: "reference/sidecar.md: a new process forgets manual drains"}),
     "hand_maint": MarkByHand(MAINT),
     "drain": AdminState(DRAIN),
     "maint": AdminState(MAINT),
@@ -100,7 +100,7 @@ FEATURES = {
     "standby": Rule(1),
     "zones": Setting(("prefer", "zone"), ("prefers_zone", True)),
     "eject": Setting(("eject", True), ("ejects", True), acts_on=("b", ERRING), off=False,
-                     not_in={FILE: "reference/ejection.md: ejection needs mode runtime"}),
+                     not_in={FILE: "reference/rotation.md: ejection needs mode runtime"}),
     "floor": Setting(("removal_floor", "75%"), ("floor", 0.75), acts_on=(SUBJECTS, UNHEALTHY)),
     "cookies": Cookies(),
     "attach": Attach(),

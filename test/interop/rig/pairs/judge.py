@@ -83,17 +83,17 @@ class Step:
     def excuse(self, request, law, name, requests):
         """Returns a description of the documented limitation that allows this violation, or None."""
         if law == TAKEN and request.sent < self.unseen_owner_until:
-            return "reference/address-reuse.md: until a sidecar sees the new member"
+            return "reference/rotation.md: until a sidecar sees the new member"
         if law == FAILING and self.after.states[name] == ERRING:
             if self.forgets_ejections:
-                return "reference/ejection.md: ejections do not survive a restart of the sidecar"
+                return "reference/rotation.md: ejections do not survive a restart of the sidecar"
             last = max((each.sent for each in self.earlier if name in each.received_by), default=0)
             if request.sent > last + EJECTION_SECONDS:
-                return "reference/ejection.md: an ejection lasts 10 s"
+                return "reference/rotation.md: an ejection lasts 10 s"
         if law == MODES and self.after.failing & self.after.having(ERRING):
-            return "reference/ejection.md: standby servers get requests for comparison with one that fails"
+            return "reference/rotation.md: standby servers get requests for comparison with one that fails"
         if law == EMPTY and self._precedes_failover(request, requests):
-            return "reference/shares.md: requests can fail until the standby is open"
+            return "reference/releases.md: requests can fail until the standby is open"
         return None
 
     def judge(self, requests):

@@ -7,8 +7,8 @@ import re
 
 from rig.chaos.limits import is_stated
 
-SECTION = "reference/requests.md#differences-from-nginx-and-caddy"
-FORWARD_AUTH = "reference/authentication.md#forward-authentication"
+SECTION = "reference/proxy.md#differences-from-nginx-and-caddy"
+FORWARD_AUTH = "reference/route-options.md#forward-authentication"
 # A row applies only to HAProxy versions below `before`, which is the first version that was seen to pass. A row
 # with an `option` applies only to routes that have this option. `section` is where the quotation stands.
 Difference = collections.namedtuple("Difference", "exchange client fault words before option section",

@@ -121,7 +121,7 @@ class Steps:
     def _renew_bad(self, behaviour):
         version = self._site.serving
         build = version.install(behaviour)
-        # While the only task fails every request, any other version may stand in (docs/reference/precedence.md).
+        # While the only task fails every request, any other version may stand in (test/sim/laws/README.md).
         stand_ins = self._site.idle if behaviour == "errors" and len(version.tasks) == 1 else []
         self._clients.allow(f"during the renewal to {build}", version.build, build, *(each.build for each in stand_ins))
         result = self._site.run(f"renew --backend {APP}")

@@ -1,4 +1,4 @@
-"""Implements tokens and sessions in Python, independently of shoal. docs/internals/tokens.md describes the protocol."""
+"""Implements tokens and sessions in Python, independently of shoal. src/trust/protocol.md describes the protocol."""
 import base64
 import hmac
 import itertools

@@ -5,9 +5,9 @@ matching Limit."""
 import enum
 import re
 
-OPTIONS = "reference/server-options.md#which-keywords-you-can-use"
-WRITTEN = "reference/written-configuration.md#server-states-in-the-file"
-STICKY = "reference/haproxy-configuration.md#clients-that-stay-with-their-server"
+OPTIONS = "reference/sidecar.md#server-options"
+WRITTEN = "reference/sidecar.md#a-written-configuration-file"
+STICKY = "reference/haproxy-configuration.md#balancing-and-sticky-clients"
 FINDINGS = "troubleshooting.md#findings-about-haproxycfg"
 NO_START = "start: the sidecar refuses its settings"
 NO_TASKS = "start: the sidecar refuses the tasks"
@@ -21,13 +21,13 @@ class Limit(enum.Enum):
     - a quotation from that section,
     - a regular expression for the whole message with which the test reports the difference,
     - optionally, an event that fails to take a server out of rotation because of the limitation."""
-    RESERVED_OPTION = OPTIONS, "and refuses: - `weight`, `id`", NO_START
+    RESERVED_OPTION = OPTIONS, "shoal refuses `weight`, `id`", NO_START
     FILE_ONLY_OPTION = OPTIONS, "Keywords that `add server` rejects", NO_START
-    NEEDS_SLOTS = "reference/slots.md#when-you-need-slots", "Without slots its tasks are refused", NO_TASKS
-    NO_AGENT = OPTIONS, "and `agent-check`, which set what shoal manages", r".*: requests reach \w after `fail`", "fail"
+    NEEDS_SLOTS = "reference/sidecar.md#slots", "Without slots its tasks are refused", NO_TASKS
+    NO_AGENT = OPTIONS, "and `agent-check`, because it manages", r".*: requests reach \w after `fail`", "fail"
     SESSIONS_STAY = (OPTIONS, "`on-marked-down`, which cuts requests whenever a server leaves",
                      r"(?:fail|maint|hand-maint) (\w): websockets that were cut: static \['\1'\], shoal \[\]")
-    H2_NOT_SHARED = ("reference/haproxy-versions.md#known-bugs",
+    H2_NOT_SHARED = ("reference/haproxy-configuration.md#known-bugs",
                      "opens a connection per request to added HTTP/2 servers",
                      r".*: reuse: static \[('by another client'|'of connections'|, )+\], shoal \[\]")
     SLOTS_RAMP_AGAIN = FINDINGS, "`slowstart`, which a reload starts again", "right at `reload`: capacity: .*"
@@ -37,10 +37,9 @@ class Limit(enum.Enum):
     STICKS_TO_OLD_SERVER = (STICKY, "With `srvkey addr`, the new clients of such a task are rebalanced too",
                             r"""restart (\w): affinity of new clients: static \["\1's client stays"\], """
                             r"""shoal \["\1's client moves"\]""")
-    FILE_IS_LATE = (WRITTEN, "a reload before then undoes them until shoal corrects the server",
+    FILE_IS_LATE = (WRITTEN, "A reload before then undoes them until shoal corrects the server",
                     r"during `reload`: requests reach \w after `(fail|hand-maint|hand-drain)`")
-    NOT_WRITTEN_YET = ("reference/written-configuration.md#writing",
-                       "replaces the file 250 ms after the last of a series of changes",
+    NOT_WRITTEN_YET = (WRITTEN, "The file lags up to 2 s behind a task's start, drain or stop",
                        r"during `reload`: requests reach \w after `(drain|maint|stop)`")
     DRAIN_FORGOTTEN = (WRITTEN, "a new process forgets manual drains", r".*: requests reach \w after `hand-drain`",
                        "hand-drain")
