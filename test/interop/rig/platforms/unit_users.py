@@ -196,6 +196,22 @@ def link_copies(services):
     services.systemctl("stop", "shop", "shop-2")
 
 
+def refuse_former_copy(services):
+    machine, record = services.machine, "/var/lib/shoal-units/shoal-task@shop-2.service.shared"
+    unlink = "sed -i s/nothing// /etc/shoal/shop-2.toml"
+    machine.run(f"{unlink} && ! systemctl start shoal-task@shop-2")
+    check(services.pid("shop-2") == "0", "the former copy runs without the application's data")
+    wait_until(lambda: record in machine.says("journalctl -u shoal-task@shop-2"), 10, "the reason")
+    machine.run("ln -sf shop.toml /etc/shoal/shop-2.toml")
+    services.systemctl("start", "shop-2")
+    check(services.directory("shop-2") == "/var/lib/shop", "the linked unit is no copy again")
+    machine.run(f"{unlink} && cp /etc/shoal/shop.env /etc/shoal/shop-2.env && ! systemctl restart shoal-task@shop-2")
+    machine.run(f"rm {record}")
+    services.systemctl("start", "shop-2")
+    check(services.directory("shop-2") == "/var/lib/shoal-tasks/shop-2", "the unit cannot be given data of its own")
+    services.systemctl("stop", "shop-2")
+
+
 def refuse_start_without_user(services):
     machine = services.machine
     services.add("late")
@@ -241,6 +257,8 @@ def check_units(machine, package, folder):
     yield "keeps a task's data when its user changes, and leaves the choice to a drop-in that names a directory"
     link_copies(services)
     yield "gives a copy of a unit that unit's user, data and secrets, unless it has data or routes of its own"
+    refuse_former_copy(services)
+    yield "does not start a copy whose link has become a file, until the administrator has decided"
     refuse_start_without_user(services)
     yield "does not start a task whose user could not be chosen, and tries again"
     keep_secrets_apart(services)
