@@ -15,6 +15,7 @@ Difference = collections.namedtuple("Difference", "exchange client fault words b
                                     defaults=[(99, 0), None, SECTION])
 DIFFERENCES = [
     Difference("a query in UTF-8", "curl/1.1", "400", "a URL has bytes above 127"),
+    Difference("a query in UTF-8", "curl/2", "400", "also if a proxy in front has got it by HTTP/2", option="behind"),
     Difference("a response header with a space in its name", None, "502", "a response has an invalid header name"),
     Difference("the case of header names", None, "lower case", "Header names arrive in lower case"),
     Difference("a worker that dies between two chunks", "curl/2", "the client takes half for the whole",

@@ -2,9 +2,12 @@
 
 A service called NAME is reachable at http://NAME.plain.test and https://NAME.tls.test."""
 import collections
+import json
+import os
 import pathlib
 
 from rig import accepts_tcp, free_port, wait_until
+from rig.platforms import tools
 from rig.proxy.client import Client
 from rig.proxy.echo import attached_task
 from rig.proxy.proxy import Proxy
@@ -21,6 +24,8 @@ http {
     proxy_http_version 1.1; proxy_set_header Host $http_host;
     proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection $connection_upgrade;
     proxy_set_header X-Real-IP $remote_addr; proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+    proxy_set_header X-Forwarded-Proto $scheme; grpc_set_header Host $http_host;
+    grpc_set_header X-Forwarded-Proto $scheme; grpc_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
 %(sites)s}
 """
 NGINX_SITE = """    upstream %(name)s { %(servers)s }
@@ -105,7 +110,7 @@ class Nginx(Front):
                                       "forward": "grpc_pass grpc" if name == GRPC else "proxy_pass http"}
                         for name, workers in services.items())
         (self.dir / "nginx.conf").write_text(NGINX % {"pem": pem, "sites": sites})
-        self.scene.run("nginx", ["nginx", "-e", "stderr", "-p", self.dir, "-c", "nginx.conf"])
+        self.scene.run(self.name, ["nginx", "-e", "stderr", "-p", self.dir, "-c", "nginx.conf"])
         return ports.values()
 
 
@@ -116,6 +121,25 @@ class Caddy(Front):
             f"{'h2c://' if name == GRPC else ''}127.0.0.1:{port}" for port in workers)}
             for name, workers in services.items())
         (self.dir / "Caddyfile").write_text(CADDY + sites)
-        self.scene.run("caddy", ["caddy", "run", "--config", self.dir / "Caddyfile"],
+        self.scene.run(self.name, ["caddy", "run", "--config", self.dir / "Caddyfile"],
                        env={"HOME": str(self.dir), "PATH": "/usr/bin"})
         return ports.values()
+
+
+class Traefik(Front):
+    def start(self, services, pem):
+        http, https, file = free_port(), free_port(), self.dir / "routes.yml"
+        routing = {"routers": {}, "services": {}}
+        for name, workers in services.items():
+            routing["routers"][f"{name}-plain"] = {"rule": f"Host(`{name}.plain.test`)", "service": name}
+            routing["routers"][name] = {"rule": f"Host(`{name}.tls.test`)", "service": name, "tls": {}}
+            routing["services"][name] = {"loadBalancer": {"servers": [
+                {"url": f"{'h2c' if name == GRPC else 'http'}://127.0.0.1:{port}"} for port in workers]}}
+        certificate = {"certFile": str(pem), "keyFile": str(pem)}
+        file.write_text(json.dumps({"http": routing,
+                                    "tls": {"stores": {"default": {"defaultCertificate": certificate}}}}))
+        self.scene.run(self.name, [
+            os.path.join(tools.folder_of("traefik"), "bin", "traefik"), "--global.checkNewVersion=false",
+            "--global.sendAnonymousUsage=false", f"--providers.file.filename={file}",
+            f"--entryPoints.plain.address=127.0.0.1:{http}", f"--entryPoints.tls.address=127.0.0.1:{https}"], env={})
+        return http, https
