@@ -8,7 +8,7 @@ from rig import ROOT, check, documents, test
 CITED_BY_LAST_RELEASE = ["docs/haproxy.md", "docs/local-https.md", "docs/proxy.md", "docs/reference/route-options.md",
                          "docs/reference/silent-hosts.md"]
 # A citation is a path, optionally with a quoted heading: either `"HEADING" in PATH` or `PATH, "HEADING"`.
-CITATION = re.compile(r'(?:"([\w .-]+)\\?" in )?(docs/[\w/-]+\.md)(?:, \\?"([\w .-]+)\\?")?')
+CITATION = re.compile(r'(?:"([\w .-]+)\\?" in )?(?<!test/)(docs/[\w/-]+\.md)(?:, \\?"([\w .-]+)\\?")?')
 
 
 def is_found(page, heading):
