@@ -7,14 +7,15 @@ import re
 
 from rig.chaos.limits import is_stated
 
-SECTION = "reference/requests.md#differences-from-nginx-and-caddy"
-FORWARD_AUTH = "reference/authentication.md#forward-authentication"
+SECTION = "reference/proxy.md#differences-from-nginx-and-caddy"
+FORWARD_AUTH = "reference/route-options.md#forward-authentication"
 # A row applies only to HAProxy versions below `before`, which is the first version that was seen to pass. A row
 # with an `option` applies only to routes that have this option. `section` is where the quotation stands.
 Difference = collections.namedtuple("Difference", "exchange client fault words before option section",
                                     defaults=[(99, 0), None, SECTION])
 DIFFERENCES = [
     Difference("a query in UTF-8", "curl/1.1", "400", "a URL has bytes above 127"),
+    Difference("a query in UTF-8", "curl/2", "400", "also if a proxy in front has got it by HTTP/2", option="behind"),
     Difference("a response header with a space in its name", None, "502", "a response has an invalid header name"),
     Difference("the case of header names", None, "lower case", "Header names arrive in lower case"),
     Difference("a worker that dies between two chunks", "curl/2", "the client takes half for the whole",
