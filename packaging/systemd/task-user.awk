@@ -150,12 +150,17 @@ function note_directories(unit, setting,    paths, count, i) {
   }
 }
 
-# Units that share a directory get the user of the one with the highest rank. A unit with a job may be about to run.
+function has_drop_in(unit) { return property[unit, "DropInPaths"] ~ /\/00-shoal-user\.conf/ }
+
+# Without our drop-in, a unit does not start, and its User is only the one that all units of the template have.
+function may_be_about_to_run(unit) { return property[unit, "Job"] + 0 > 0 && has_drop_in(unit) }
+
+# Units that share a directory get the user of the one with the highest rank.
 function rank_of(unit) {
   if (property[unit, "User"] ~ /^shoal-/ && is_running(unit)) return 5
   if (property[unit, "User"] ~ /^shoal-/ && !needs_user(unit)) return 4
   if (!needs_user(unit) || is_running(unit)) return 0
-  if (property[unit, "User"] ~ /^shoal-/ && property[unit, "Job"] + 0 > 0 && size[group_of(unit)] > 1) return 3
+  if (property[unit, "User"] ~ /^shoal-/ && may_be_about_to_run(unit) && size[group_of(unit)] > 1) return 3
   return is_set(unit, "StateDirectory") || (unit in original) ? 1 : 2
 }
 
@@ -186,7 +191,7 @@ function wanted_drop_in(unit,    text) {
 function save(unit,    path, text) {
   path = drop_in_of(unit)
   text = wanted_drop_in(unit)
-  if (text != text_of(path) || property[unit, "DropInPaths"] !~ /\/00-shoal-user\.conf/) {
+  if (text != text_of(path) || !has_drop_in(unit)) {
     write(ENVIRON["UNLOADED"], "")
     if (system("mkdir -p '/run/systemd/system/" property[unit, "Id"] ".d'") != 0) exit 1
     write(path, text)

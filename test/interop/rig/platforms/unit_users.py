@@ -107,17 +107,24 @@ def start_new_units(services):
         services.add(name)
     for name in ("one", "two"):
         services.add(name, "User=pair")
+    for name in ("mail", "mail-jobs"):
+        services.add(name, "StateDirectory=mail")
     services.machine.run("systemctl daemon-reload")
+    # One transaction gives each unit a job before any user is chosen, as a boot does.
+    wanted = " ".join(f"shoal-task@{name}.service" for name in services.hosts)
+    services.machine.write("/etc/systemd/system/all.target", f"[Unit]\nWants={wanted}\n")
+    services.machine.run("systemctl start all.target")
     services.systemctl("start", *services.hosts)
     by_user = {}
     for name in services.hosts:
         by_user.setdefault(services.uid(name), []).append(name)
-    check(sorted(names for names in by_user.values() if len(names) > 1) == [["one", "two"], list(SHARING)], by_user)
+    groups = sorted(names for names in by_user.values() if len(names) > 1)
+    check(groups == [["mail", "mail-jobs"], ["one", "two"], list(SHARING)], by_user)
     check(services.machine.says("systemctl show --property User --value shoal-task@blog") == "shoal-blog", "the name")
     own = [services.directory(name) for name in (*ODD_NAMES, "one", "two")]
     check(len(set(own)) == len(own) and {os.path.dirname(path) for path in own} == {"/var/lib/shoal-tasks"}, own)
     check(services.directory("app.example.com") == "/var/lib/shoal-tasks/app.example.com", own)
-    services.systemctl("stop", *ODD_NAMES, "one", "two")
+    services.systemctl("stop", *ODD_NAMES, "one", "two", "mail", "mail-jobs")
 
     uid, pid = services.uid("blog"), services.pid("blog")
     services.machine.run(f"kill -9 {pid}")
@@ -202,6 +209,7 @@ def refuse_former_copy(services):
     machine.run(f"{unlink} && ! systemctl start shoal-task@shop-2")
     check(services.pid("shop-2") == "0", "the former copy runs without the application's data")
     wait_until(lambda: record in machine.says("journalctl -u shoal-task@shop-2"), 10, "the reason")
+    machine.run("systemctl is-failed shoal-task-user@shop-2")
     machine.run("ln -sf shop.toml /etc/shoal/shop-2.toml")
     services.systemctl("start", "shop-2")
     check(services.directory("shop-2") == "/var/lib/shop", "the linked unit is no copy again")
