@@ -248,7 +248,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, c
     if (!has_counts || !shown.is_there) return;
     row.requests_now = shown.requests_now;
     row.requests = shown.requests;
-    row.traffic = shown.report.traffic;
+    if (shown.report.traffic.totals) row.traffic = shown.report.traffic;  // It has none if no HAProxy is connected.
   };
   Successors successors(core);
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {

@@ -108,6 +108,19 @@ TEST_CASE("a HAProxy that does not answer is a blocker, and puts the list in dou
   CHECK_FALSE(doubt_about_list(*h.core, h.now).empty());
 }
 
+TEST_CASE_FIXTURE(TwoTasks, "a server has no traffic while only an old process of its HAProxy can be asked") {
+  haproxy().find("shoal", standing("web-1").server.view())->sessions = 1;
+  count_requests();
+  run(1s);
+  REQUIRE(row("web-1").traffic);
+  haproxy().refuses_connections = true;
+  haproxy().reload();
+  count_requests();
+  run(1s);
+  REQUIRE(row("web-1").requests_now);
+  CHECK_FALSE(row("web-1").traffic);  // Commands take traffic without totals for that of an older sidecar.
+}
+
 TEST_CASE("a server's traffic becomes an error when many of its requests fail") {
   sidecar::DecidingParts parts;
   sidecar::Server& server = parts.table[parts.add_serving(1)];
