@@ -40,7 +40,8 @@ def test_a_running_proxy_is_upgraded_without_a_failed_request_or_a_closed_websoc
         websocket.check_echoes()
         websocket.close()
     scene.say(f"{sum(load.finish() for load in loads)} requests, none failed")
-    errors = [finding for finding in doctor.of(proxy) if finding["severity"] == "error"]
+    # The route /gone has no task on purpose, so its service is down.
+    errors = [one for one in doctor.of(proxy) if one["severity"] == "error" and one.get("backend") != f"{APP}:gone"]
     check(not errors, f"doctor finds {errors}")
     check(proxy.stop(40) == 0 and not accepts_tcp(f"127.0.0.1:{proxy.http_port}"), "HAProxy has outlived the proxy")
 
