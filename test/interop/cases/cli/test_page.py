@@ -3,7 +3,7 @@ import os
 import pathlib
 import time
 
-from rig import POOL, check, etcd, free_port, test, wait_until
+from rig import POOL, check, etcd, free_port, http_get, merged, test, wait_until
 from rig.cli.browser import Browser
 from rig.cli.commands import begin
 from rig.clients import Traffic
@@ -334,3 +334,22 @@ def test_the_page_shows_the_errors_of_a_service_without_tasks(scene):
     check(proxy.client.who("shop.test") == 503, "the route is served")
     wait_shown(browser, "shop", "no task", "100 % errors")
     check(list(services(browser)) == ["shop"] and browser.errors() == [], f"errors: {browser.errors()}")
+
+
+@test(seconds=120)
+def test_the_page_adds_up_two_haproxies_of_a_sidecar_that_uses_etcd(scene):
+    source, port = etcd.Cluster(scene).settings(), free_port()
+    first, second = scene.haproxy(hold=False), scene.haproxy(name="second", hold=False)
+    scene.sidecar(first, more=merged(source, {"haproxy": {"socket": [first.socket, second.socket]},
+                                              "http": {"bind": str(port)}}))
+    scene.task([], "web", more=source)
+    wait_until(lambda: etcd.served_ports(first) and etcd.served_ports(second), 30, "the server in both HAProxies")
+    browser = browser_at(scene, port)
+    for haproxy in (first, second) * 4:
+        check(http_get(haproxy.http_port, "/")[0] == 200, "a request has failed")
+    wait_until(lambda: [row[4] for row in browser.look(ROWS)] == ["8"], 30, "the requests of both", every=0.3)
+    wait_shown(browser, POOL, "serving")
+    second.kill()
+    wait_shown(browser, POOL, "degraded", "HAProx")
+    check_readable(browser, "page-etcd", f"Tasks of {POOL}", 1)
+    check(browser.errors() == [], f"errors: {browser.errors()}")
