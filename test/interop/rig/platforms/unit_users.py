@@ -152,6 +152,7 @@ def keep_data(services):
     for name in ("helper", "plain"):
         services.systemctl("start", name)
     check(services.uid("helper") == services.uid("plain"), "units that share the default directory have two users")
+    check(machine.says("systemctl show --property User --value shoal-task@helper") == "shoal-plain", "the user's name")
 
     services.edit("plain", "StateDirectory=first second")
     machine.run("systemctl daemon-reload")
@@ -159,6 +160,7 @@ def keep_data(services):
     check(services.directory("plain") == data, f"a reload has changed the directory to {services.directory('plain')}")
     services.systemctl("restart", "plain")
     check(services.directory("plain") == "/var/lib/first:/var/lib/second", services.directory("plain"))
+    services.systemctl("restart", "helper")  # While it runs, a unit keeps the user that it has shared.
     check(services.uid("helper") != services.uid("plain"), "units that no longer share a directory have one user")
     wait_until(lambda: f"no longer gets {data}" in machine.says("journalctl -u shoal-task@plain"), 10, "the warning")
     services.edit("plain", "StateDirectory=")
