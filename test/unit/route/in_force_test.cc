@@ -123,7 +123,7 @@ class Churn : public Proxy {
 
 /// Returns how often the router allocates memory while a service comes, reloads and goes, beside this many routes.
 std::uint64_t allocations_beside(int routes) {
-  Proxy proxy({{"*.other.com", {"wild"}}});
+  Proxy proxy(Routes{{"*.other.com", {"wild"}}});
   for (int n = 0; n < routes; ++n) {
     const std::string route = "h" + std::to_string(n / 2) + (n % 2 == 0 ? ".com" : ".com/admin");
     proxy.router.load(route, {{"b" + std::to_string(n / 10), Options(false, n % 2 == 0 ? "" : "auth=a")}, 1, 1});
@@ -159,7 +159,7 @@ TEST_CASE("The routes and the map are the same whether they are updated in parts
 }
 
 TEST_CASE("A change takes account of another service's wildcard where that matters") {
-  Proxy proxy({{"*.a.com", {"wild"}}});
+  Proxy proxy(Routes{{"*.a.com", {"wild"}}});
   proxy.start(1, "web", "b.a.com/.well-known", "respond=404");
   CHECK(proxy.router.in_force().at("b.a.com/.well-known/acme-challenge").backend == "wild");
   const std::string unguarded = proxy.router.map().at("*.a.com/");
