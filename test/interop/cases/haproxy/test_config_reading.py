@@ -29,8 +29,8 @@ def as_nobody(sidecar):
 
 
 def about_files(findings):
-    """Returns doctor's findings, except the finding that no tasks are running."""
-    return [f for f in findings if f["about"] != "tasks"]
+    """Returns doctor's findings, except those that follow from having no task."""
+    return [f for f in findings if f["about"] != "tasks" and f["seen"] != "it is down: it has no task"]
 
 
 def check_fault_is_reported(haproxy, sidecar):
