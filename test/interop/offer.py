@@ -313,12 +313,6 @@ def in_own_scene(record):
         scene.close(remove=True)
 
 
-def still_logged(events):
-    """Returns those of `events` with which a string in the source begins. An event is known by its first words."""
-    texts = list(documents.sources())
-    return {event for event in events if any(f'"{event}' in text for text in texts)}
-
-
 def events():
     """Returns the first words of each event that the source logs.
 
@@ -327,7 +321,7 @@ def events():
     known = documents.events_of(documents.text_of("docs/reference/log.md"))
     for name in os.listdir(RELEASED):
         known.update(released(name.removesuffix(".json"))["events"])
-    known = still_logged(known)
+    known = documents.still_logged(known)
     # A name of one word, such as "worker", does not stand for the longer events that begin with it.
     starts = tuple(name for name in known if " " in name)
     new = {event for event in documents.events_of_the_source() if not event.startswith(starts)}

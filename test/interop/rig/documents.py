@@ -318,6 +318,12 @@ def events_of_the_source():
     return {event for text in sources() for event in re.findall(said, text)}
 
 
+def still_logged(events):
+    """Returns those of `events` with which a string in the source begins. An event is known by its first words."""
+    texts = list(sources())
+    return {event for event in events if any(f'"{event}' in text for text in texts)}
+
+
 def events_of(text):
     """What stands in the first column of the tables of docs/reference/log.md."""
     cells = re.findall(r"(?m)^\| (`[^|]+`) \|.*\|.*\|$", text)

@@ -71,8 +71,7 @@ def test_the_readme_installs_the_packages_that_ci_builds_with(scene):
 def test_the_log_has_the_events_that_its_document_explains(scene):
     said = documents.events_of(documents.text_of("docs/reference/log.md"))
     check(len(said) > 80, f"the document has only {len(said)} events")
-    texts = list(documents.sources())
-    ghosts = sorted(event for event in said if not any(f'"{event}' in text for text in texts))
+    ghosts = sorted(said - documents.still_logged(said))
     check(not ghosts, f"docs/reference/log.md has lines that the program never writes: {ghosts}")
 
 

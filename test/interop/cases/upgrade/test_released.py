@@ -5,7 +5,8 @@ import os
 import time
 
 import offer
-from rig import ROOT, check, offer_acme, offer_cluster, offer_options, offer_proxy, offer_shares, offer_tokens, test
+from rig import (ROOT, check, documents, offer_acme, offer_cluster, offer_options, offer_proxy, offer_shares,
+                 offer_tokens, test)
 
 SERVER_OPTIONS = ("check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay {} "
                   "observe layer4 error-limit 5 on-error mark-down")
@@ -108,7 +109,7 @@ def test_each_released_answer_and_log_line_has_its_fields(scene, commit):
 def test_the_log_has_each_event_of_the_release(scene, commit):
     released = set(offer.released(commit)["events"])
     check(len(released) > 300, f"only {len(released)} events were recorded")
-    gone = released - offer.still_logged(released) - RETIRED_EVENTS
+    gone = released - documents.still_logged(released) - RETIRED_EVENTS
     check(not gone, f"the names of events must stay, and the source no longer has {gone}")
 
 
